@@ -8,9 +8,14 @@ libcli_a_SOURCES = \
 	cli/cert/cert_issued.c \
 	cli/cert/cert_observer.c \
 	cli/cert/cert_publish.c \
-	cli/change/change_trees.c \
-	cli/change/checked.c cli/change/checked.h \
-	cli/change/trees.h \
+	cli/change/change.c cli/change/change.h \
+	cli/change/checks.c cli/change/checks.h \
+	cli/change/plan.c cli/change/plan.h \
+	cli/change/readers.c cli/change/readers.h \
+	cli/change/report.c cli/change/report.h \
+	cli/change/requests.c \
+	cli/change/templates.c cli/change/templates.h \
+	cli/change/warnings.c cli/change/warnings.h \
 	cli/cluster/change_members.c \
 	cli/cluster/member_note.c cli/cluster/member_note.h \
 	cli/cluster/owners.c \
@@ -34,6 +39,7 @@ libcli_a_SOURCES = \
 	cli/diff/lines.c cli/diff/lines.h \
 	cli/diff/log.c cli/diff/log.h \
 	cli/diff/patch.c cli/diff/patch.h \
+	cli/files/apply.c \
 	cli/files/edit.c \
 	cli/files/edit_preview.c cli/files/edit_preview.h \
 	cli/files/export.c \
@@ -93,9 +99,12 @@ libcli_a_SOURCES = \
 	cli/parser/parse.c cli/parser/parse.h \
 	cli/parser/path_key.c cli/parser/path_key.h \
 	cli/parser/resolve.c cli/parser/resolve.h \
+	cli/restore/outcome.c cli/restore/outcome.h \
 	cli/restore/restore.c cli/restore/restore.h \
 	cli/restore/restore_accounts.c \
 	cli/restore/restore_backup.c \
+	cli/restore/restore_history.c \
+	cli/restore/sources.h \
 	cli/rollout/accept.c \
 	cli/rollout/history.c cli/rollout/history.h \
 	cli/rollout/plan.c \

@@ -135,6 +135,16 @@ static bool tree_is_unwanted(void *call)
 	return rpc_is_over(call);
 }
 
+/* A number in the ranges still works if no account has it, as is usual for a container. But this node may only lack the
+ * account, so a number that a conversion has replaced counts as locked out too. */
+static bool planned_locks_out(enum idmap_kind kind, uint32_t id, bool was_converted)
+{
+	if (!idmap_of_cluster.is_on)
+		return idmap_is_hash(id);
+	const struct idmap_ranges ranges = idmap_ranges(&idmap_of_cluster);
+	return idmap_includes(&ranges, id) && (was_converted || idmap_local(&idmap_of_cluster, kind, id) != id);
+}
+
 static void planned_begin(struct rpc_call *call, struct planned *planned, struct bytes path)
 {
 	planned->tree = (struct tree_plan){
@@ -144,6 +154,7 @@ static void planned_begin(struct rpc_call *call, struct planned *planned, struct
 	    .now_ns = clock_wall_ns(),
 	    .new_id = planned_id,
 	    .give_up = tree_is_unwanted,
+	    .locks_out = planned_locks_out,
 	    .argument = call,
 	};
 }
@@ -287,6 +298,7 @@ static enum err restore_answer(struct rpc_call *call, const void *context, const
 	    .base = PROTO_BASE(etcfs__control__restore_response),
 	    .at_revision = planned->at_revision,
 	    .at_time = shape_time(planned->at_time_ns, &call->arena),
+	    .kept_owners = planned->tree.kept_owners,
 	    .too_old_count = planned->tree.too_old_count,
 	    .too_old_first = proto_data(planned->tree.too_old_first),
 	    .revision = planned->revision,
@@ -500,12 +512,15 @@ static enum err apply_plan(struct rpc_call *call, const Etcfs__Control__ApplyReq
 	for (size_t at = 0; at < request->n_files && path.size == 0; at++)
 		wants[at].is_left |= planned_spares_own(call, wants[at].key);
 	planned->at_revision = kv_view_revision(planned->tree.view);
+	planned->tree.goes_back = import != NULL && import->whole;
+	/* The ids of a remote administrator's machine mean nothing here, and could belong to anybody. */
+	bool is_remote = call->caller->is_certified || call->caller->kind == CALLER_STRANGER;
 	const struct tree_apply asked = {.wants = wants,
 	                                 .count = request->n_files,
 	                                 .remove = request->remove,
 	                                 .existing = request->existing,
-	                                 .uid = request->uid,
-	                                 .gid = request->gid,
+	                                 .uid = is_remote ? 0 : request->uid,
+	                                 .gid = is_remote ? 0 : request->gid,
 	                                 .base_revision = request->base_revision,
 	                                 .above = above,
 	                                 .above_count = import != NULL ? import->n_above : 0,
@@ -575,6 +590,7 @@ static enum err import_answer(struct rpc_call *call, const void *context, const 
 	    .taken = (uint32_t)planned->part.taken,
 	    .done = proto_data(planned->part.done),
 	    .full = planned->part.is_full,
+	    .kept_owners = planned->tree.kept_owners,
 	    .file_bytes_max = call->service->value_bytes_max,
 	    .request_bytes_max = control_request_bytes_max(call->caller),
 	};

@@ -5,11 +5,11 @@
 
 #include "base/proto.h"
 #include "base/visible.h"
+#include "cli/change/change.h"
 #include "cli/common/command.h"
 #include "cli/common/observer_list.h"
 #include "cli/common/owner_list.h"
 #include "cli/common/progress.h"
-#include "cli/change/trees.h"
 #include "client/terminal/table.h"
 
 /* This machine's accounts: those that go by name now, those that will, and all of them. */
@@ -210,8 +210,9 @@ static enum cli_exit owners_confirm(const struct invocation *invocation)
 	if (!invocation->yes && !terminal_has_person())
 		return command_fail(EXIT_USAGE,
 		                    "nothing was changed; pass --yes to convert the owners without a terminal");
-	return invocation->yes || terminal_confirm("Convert the owners by this machine's accounts?") ? EXIT_OK
-	                                                                                             : trees_declined();
+	return invocation->yes || terminal_confirm("Convert the owners by this machine's accounts?")
+	           ? EXIT_OK
+	           : change_declined();
 }
 
 /* Without `ranges`, a cluster that has some keeps them. */

@@ -13,8 +13,8 @@
 #include "base/setting.h"
 #include "base/url.h"
 #include "base/visible.h"
+#include "cli/change/change.h"
 #include "cli/common/command.h"
-#include "cli/change/trees.h"
 #include "client/node/client.h"
 #include "client/terminal/terminal.h"
 
@@ -138,7 +138,7 @@ static enum cli_exit recover_confirm(struct recovery *recovery)
 	recover_tell_members(recovery);
 	if (!is_answered && has_person && !invocation->dry_run) {
 		if (!recover_ask_rolled_back(recovery))
-			return trees_declined();
+			return change_declined();
 		is_answered = true;
 	}
 	if (!invocation->json)
@@ -148,7 +148,7 @@ static enum cli_exit recover_confirm(struct recovery *recovery)
 	if (has_person)
 		return terminal_confirm("Are the missing members lost for good, and do you want to continue?")
 		           ? EXIT_OK
-		           : trees_declined();
+		           : change_declined();
 	fflush(stdout);
 	return command_fail(EXIT_USAGE, "nothing was changed; to continue without a terminal, pass --yes%s",
 	                    is_answered ? ""

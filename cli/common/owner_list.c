@@ -59,33 +59,6 @@ enum cli_exit owner_list_fetch(const struct invocation *invocation, Etcfs__Contr
 	return EXIT_OK;
 }
 
-void owner_warn_restored(const struct invocation *invocation, const char *path)
-{
-	AUTO_ARENA struct arena arena = {0};
-	struct problem problem; /* An older daemon lacks the method, and has no names either. */
-	const struct invocation quiet = client_quiet(invocation, &problem);
-	const Etcfs__Control__OwnersRequest request = {.base = PROTO_BASE(etcfs__control__owners_request),
-	                                               .path = proto_data(bytes_of_string(path)),
-	                                               .only_if_converted = true};
-	Etcfs__Control__OwnersResponse list;
-	struct idmap_ranges ranges;
-	if (invocation->dry_run || owner_list_fetch(&quiet, request, &arena, &list) != EXIT_OK ||
-	    idmap_parse(list.ranges, &ranges) != ERR_OK)
-		return;
-	fflush(stdout);
-	bool has_names = ranges.count != 0;
-	for (size_t at = 0; at < list.n_owners; at++) {
-		const Etcfs__Control__Owner *owner = list.owners[at];
-		if (has_names ? idmap_includes(&ranges, owner->stored_id) : idmap_is_hash(owner->stored_id))
-			command_fail(
-			    EXIT_OK,
-			    "warning: %s has the %s %u from before owners were converted, so that account is "
-			    "locked out; use chown, or run 'etcfs owners %s' on a machine where this id is right",
-			    visible_line(proto_bytes(owner->example), &arena), owner->group ? "group" : "user",
-			    owner->stored_id, has_names ? "names" : "numbers");
-	}
-}
-
 /* Says how an owner that is stored as a number can be made to mean the same account on all machines. */
 static const char *owner_advise(uint32_t id, bool has_name, struct arena *arena)
 {

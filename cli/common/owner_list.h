@@ -13,7 +13,5 @@ static inline enum idmap_kind owner_kind(const Etcfs__Control__Owner *owner)
 /* All pages as one, with the users before the groups. Prints its errors. */
 enum cli_exit owner_list_fetch(const struct invocation *invocation, Etcfs__Control__OwnersRequest request,
                                struct arena *arena, Etcfs__Control__OwnersResponse *ret_list);
-/* After a restore or an undo: warns if the path has got owners from before a conversion. */
-void owner_warn_restored(const struct invocation *invocation, const char *path);
 /* After a request that stored files: warns once about each owner that stays a number, except root and nobody. */
 void owner_warn_numeric(const ProtobufCMessage *request);

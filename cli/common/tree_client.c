@@ -40,6 +40,32 @@ enum cli_exit tree_list(const struct invocation *invocation, const char *path, c
 	return EXIT_OK;
 }
 
+enum cli_exit tree_list_some(const struct invocation *invocation, const struct tree_keys *keys, const char *when,
+                             struct arena *arena, struct tree_listing *ret_listing)
+{
+	Etcfs__Control__TreeRequest request = {.base = PROTO_BASE(etcfs__control__tree_request),
+	                                       .path = proto_data(bytes_of_string(keys->path)),
+	                                       .when = (char *)(when ?: "")};
+	struct tree_listing listing = {0};
+	for (size_t at = 0; at < keys->count;) {
+		const Etcfs__Control__TreeResponse *page;
+		/* A page begins after a key. Without its last byte, the next wanted key is close enough. */
+		struct bytes before = bytes_of(keys->all[at].data, keys->all[at].size - 1);
+		if (before.size > request.path.len && bytes_compare(before, proto_bytes(request.after)) > 0)
+			request.after = proto_data(before);
+		request.until = proto_data(keys->all[keys->count - 1]);
+		TRY_EXIT(client_ask(invocation, "tree", &request.base, arena, &page));
+		tree_add(&listing, page, arena);
+		if (!page->more || page->n_entries == 0)
+			break;
+		request.after = page->entries[page->n_entries - 1]->key;
+		while (at < keys->count && bytes_compare(keys->all[at], proto_bytes(request.after)) <= 0)
+			at++;
+	}
+	*ret_listing = listing;
+	return EXIT_OK;
+}
+
 static int tree_order(const void *key, const void *entry)
 {
 	return bytes_compare(*(const struct bytes *)key,

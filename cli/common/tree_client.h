@@ -14,6 +14,15 @@ struct tree_listing {
 /* Reads all pages at one revision into the arena. when: NULL means now. */
 enum cli_exit tree_list(const struct invocation *invocation, const char *path, const char *when, struct arena *arena,
                         struct tree_listing *ret_listing) MUST_USE;
+struct tree_keys {
+	const char *path;
+	struct bytes *all; /* They are sorted, and at or below the path. */
+	size_t count;
+};
+/* Lists these keys, and perhaps others, but skips the parts of a large tree between them. Without `when`, the pages can
+ * be of different revisions. */
+enum cli_exit tree_list_some(const struct invocation *invocation, const struct tree_keys *keys, const char *when,
+                             struct arena *arena, struct tree_listing *ret_listing) MUST_USE;
 /* NULL: the listing has no such key. */
 const Etcfs__Control__TreeEntry *tree_find(const struct tree_listing *listing, struct bytes key);
 /* Reads the content of a file into the arena. */

@@ -19,11 +19,11 @@
 #include "base/file.h"
 #include "base/filename.h"
 #include "base/proto.h"
+#include "cli/change/report.h"
+#include "cli/change/templates.h"
 #include "cli/common/message.h"
 #include "cli/common/tree_client.h"
-#include "cli/change/checked.h"
 #include "cli/files/edit_preview.h"
-#include "cli/change/trees.h"
 #include "cli/local/local.h"
 #include "cli/local/writer.h"
 #include "client/node/client.h"
@@ -258,7 +258,7 @@ static enum cli_exit edit_preview_templates(const struct edit *edit, const Etcfs
 		                 arena_dup_string(&arena, proto_bytes(file->name)));
 		const Etcfs__Control__TreeEntry *entry = tree_find(&edit->listing, bytes_of_string(key));
 		struct bytes stored;
-		if (entry == NULL || !S_ISREG(file->mode) || !checked_has_mark(entry->xattrs, entry->n_xattrs))
+		if (entry == NULL || !S_ISREG(file->mode) || !change_marks_template(entry->xattrs, entry->n_xattrs))
 			continue;
 		status = tree_content(edit->invocation, entry->key, edit->listing.revision, &arena, &stored);
 		if (status == EXIT_OK && !bytes_equal(stored, proto_bytes(file->value)))
@@ -282,8 +282,13 @@ static enum cli_exit edit_apply(const struct edit *edit)
 	request.path = proto_data(edit->path);
 	request.remove = true;
 	request.base_revision = edit->listing.revision;
-	status = edit_preview_templates(edit, &request);
-	return status == EXIT_OK ? trees_apply(edit->invocation, &request, edit->arena) : status;
+	TRY_EXIT(edit_preview_templates(edit, &request));
+	struct change change = change_of_apply(edit->invocation, &request, edit->arena);
+	change.is_handwritten = true;
+	TRY_EXIT(change_make(&change));
+	change_print_applied(edit->invocation, (const Etcfs__Control__ApplyResponse *)change.result.response,
+	                     edit->arena);
+	return EXIT_OK;
 }
 
 static enum cli_exit edit_in_folder(struct edit *edit)

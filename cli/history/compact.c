@@ -6,8 +6,8 @@
 
 #include "base/clock.h"
 #include "base/when.h"
+#include "cli/change/change.h"
 #include "cli/common/moment.h"
-#include "cli/change/trees.h"
 #include "client/node/client.h"
 #include "client/terminal/terminal.h"
 
@@ -36,7 +36,7 @@ static enum cli_exit compact_confirm(const struct invocation *invocation, Etcfs_
 	request->when = arena_format(arena, "%" PRId64, response->compacted_revision);
 	const char *question = arena_format(arena, "Permanently erase the history of all files before %s?",
 	                                    compact_point(response, arena));
-	return terminal_confirm(question) ? EXIT_OK : trees_declined();
+	return terminal_confirm(question) ? EXIT_OK : change_declined();
 }
 
 /* Until the node has erased the old data from its disk. Other members get a limited time, and the answer names those
@@ -99,7 +99,7 @@ static enum cli_exit command_compact(const struct invocation *invocation, struct
 	enum cli_exit status = strcmp(when, "now") != 0 ? moment_read(when, arena, &moment) : EXIT_OK;
 	request.when = (char *)moment.when;
 	request.dry_run = invocation->dry_run;
-	if (status == EXIT_OK && trees_asks_first(invocation))
+	if (status == EXIT_OK && change_asks_first(invocation))
 		status = compact_confirm(invocation, &request, arena);
 	if (status == EXIT_OK)
 		status = client_ask(invocation, "compact", &request.base, arena, &response);

@@ -4,17 +4,16 @@
 
 #include "base/proto.h"
 #include "base/visible.h"
-#include "cli/common/message.h"
 #include "cli/common/account_keys.h"
 #include "cli/common/authors.h"
-#include "cli/change/checked.h"
-#include "cli/change/trees.h"
+#include "cli/common/message.h"
 #include "cli/history/conflicts.h"
 #include "cli/history/content.h"
 #include "cli/history/owner_change.h"
 #include "cli/history/show_edits.h"
 #include "cli/history/undo_request.h"
 #include "cli/history/undo_select.h"
+#include "cli/restore/outcome.h"
 #include "cli/restore/restore.h"
 #include "client/node/client.h"
 #include "client/terminal/table.h"
@@ -97,25 +96,6 @@ static const char *undo_message(const struct revert *revert)
 	return strlen(text) <= LIMIT_MESSAGE_BYTES ? text : reason;
 }
 
-static enum cli_exit undo_commit(const struct revert *revert, Etcfs__Control__ImportRequest *request,
-                                 const Etcfs__Control__ImportResponse **ret_response)
-{
-	struct invocation invocation = *revert->invocation;
-	bool keeps_messages;
-	if (!invocation.yes && !trees_asks_first(&invocation))
-		return command_fail(EXIT_FAILED, "nothing was changed; pass --yes to undo this edit");
-	if (!invocation.yes && !terminal_confirm(undo_question(revert)))
-		return command_fail(EXIT_FAILED, "nothing was changed; " UNDO_OTHER_EDIT);
-	TRY_EXIT(message_is_supported(&invocation, revert->arena, &keeps_messages));
-	if (keeps_messages)
-		invocation.message = undo_message(revert);
-	request->dry_run = false;
-	TRY_EXIT(client_ask(&invocation, "import", &request->base, revert->arena, ret_response));
-	if (!invocation.json && (*ret_response)->n_changes != 0)
-		printf("undid %s\n", undo_subject(revert));
-	return EXIT_OK;
-}
-
 /* An editor follows a link such as sites-enabled/default, so the user may expect us to follow it too. */
 static void undo_warn_of_link(const struct revert *revert)
 {
@@ -143,33 +123,43 @@ static enum cli_exit undo_check_unpublished(const struct revert *revert)
 	                    edit_name(&revert->edit, revert->arena));
 }
 
-static enum cli_exit undo_carry_out(const struct revert *revert)
+static enum cli_exit undo_show(const struct change *change, struct change_question *ret_question)
 {
+	const struct revert *revert = change->context;
 	const struct invocation *invocation = revert->invocation;
-	struct trees_restored outcome = {.response = ETCFS__CONTROL__RESTORE_RESPONSE__INIT, .is_shown = true};
-	Etcfs__Control__ImportRequest request;
-	const Etcfs__Control__ImportResponse *response;
-	TRY_EXIT(undo_request_build(revert, &request));
-	request.dry_run = true;
-	TRY_EXIT(client_ask(invocation, "import", &request.base, revert->arena, &response));
-	if (response->n_changes != 0 && !invocation->json)
+	if (change->result.count != 0 && !invocation->json)
 		TRY_EXIT(undo_print_plan(revert));
-	if (response->n_changes == 0 && invocation->edit == NULL)
-		command_fail(EXIT_OK, "this edit has changed nothing; " UNDO_OTHER_EDIT);
+	if (change->result.count == 0 && invocation->edit == NULL)
+		command_note("this edit has changed nothing; " UNDO_OTHER_EDIT);
 	TRY_EXIT(undo_warn_of_fragment(revert));
 	undo_warn_of_link(revert);
 	TRY_EXIT(undo_check_unpublished(revert));
-	if (response->n_changes != 0)
-		TRY_EXIT(checked_import(invocation, &request, revert->arena));
-	if (!invocation->yes && !invocation->json && !trees_asks_first(invocation))
+	if (!invocation->yes && !invocation->json && !change_asks_first(invocation))
 		TRY_EXIT(undo_suggest_own_edit(revert));
-	if (response->n_changes != 0 && !invocation->dry_run)
-		TRY_EXIT(undo_commit(revert, &request, &response));
+	*ret_question = (struct change_question){.text = undo_question(revert),
+	                                         .refusal = "nothing was changed; pass --yes to undo this edit",
+	                                         .advice = UNDO_OTHER_EDIT};
+	return EXIT_OK;
+}
+
+static enum cli_exit undo_carry_out(struct revert *revert)
+{
+	struct invocation invocation = *revert->invocation;
+	struct restore_outcome outcome = {.response = ETCFS__CONTROL__RESTORE_RESPONSE__INIT, .is_shown = true};
+	Etcfs__Control__ImportRequest request;
+	bool keeps_messages;
+	TRY_EXIT(undo_request_build(revert, &request));
+	TRY_EXIT(message_is_supported(&invocation, revert->arena, &keeps_messages));
+	if (keeps_messages)
+		invocation.message = undo_message(revert);
+	struct change change = change_of_import(&invocation, &request, revert->arena);
+	change.show = undo_show;
+	change.context = revert;
+	TRY_EXIT(change_make(&change));
+	if (!invocation.json && change.result.revision != 0)
+		printf("undid %s\n", undo_subject(revert));
 	outcome.response.at_revision = revert->edit.first - 1;
-	outcome.response.revision = response->revision;
-	outcome.response.changes = response->changes;
-	outcome.response.n_changes = response->n_changes;
-	trees_print_end_of_restore(invocation, &outcome, revert->arena);
+	restore_report(&change, &outcome);
 	return EXIT_OK;
 }
 
@@ -188,7 +178,7 @@ static enum cli_exit command_undo(const struct invocation *invocation, struct ar
 	if (invocation->users && invocation->checks[0] != NULL)
 		return command_fail(EXIT_USAGE, "--users cannot be combined with --check");
 	TRY_EXIT(message_check(invocation, arena));
-	TRY_EXIT(trees_begin_change(invocation, arena, &revert.revision));
+	TRY_EXIT(change_find_revision(invocation, arena, &revert.revision));
 	TRY_EXIT(undo_select(&revert, &reader));
 	if (!invocation->json)
 		edit_print_heading(&reader, &revert.edit);

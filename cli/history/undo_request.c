@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/map.h"
 #include "base/proto.h"
-#include "cli/change/trees.h"
+#include "cli/change/plan.h"
 #include "cli/history/conflicts.h"
 #include "cli/history/content.h"
 #include "cli/local/local.h"
@@ -24,11 +24,9 @@ static void keys_add(ProtobufCBinaryData **keys, size_t *count, struct bytes key
 	(*keys)[(*count)++] = proto_data(key);
 }
 
-/* The path itself is named "" if it is a file, and "/" if it is a directory. */
 static ProtobufCBinaryData building_name(const struct building *building, struct bytes key)
 {
-	size_t top = building->revert->top.size;
-	return proto_data(bytes_from(key, key.size <= top + 1 ? top : top + 1));
+	return proto_data(plan_name_of(building->revert->top, key));
 }
 
 static ProtobufCBinaryData building_find_link(struct building *building, struct revert_file *file)
@@ -70,7 +68,7 @@ static enum cli_exit building_add_file(struct building *building, struct revert_
 	request->files = arena_more(arena, request->files, request->n_files, sizeof(void *));
 	request->files[request->n_files++] = sent;
 	building->bytes += local_size(sent);
-	if (building->bytes > RESTORE_BYTES_MAX)
+	if (building->bytes > CHANGE_BYTES_MAX)
 		return command_fail(EXIT_FAILED,
 		                    "too much data for one revision (the limit is %d MiB); undo the edit in parts, "
 		                    "with --edit and a smaller directory",
@@ -98,7 +96,7 @@ enum cli_exit undo_request_build(const struct revert *revert, Etcfs__Control__Im
 	                            .request = {.base = PROTO_BASE(etcfs__control__import_request),
 	                                        .path = proto_data(revert->top),
 	                                        .whole = true,
-	                                        .shown = trees_shown_at(revert->revision, revert->arena)}};
+	                                        .shown = change_unless_changed_since(revert->revision, revert->arena)}};
 	enum cli_exit status = EXIT_OK;
 	for (size_t at = 0; at < revert->count && status == EXIT_OK; at++) {
 		struct revert_file *file = &revert->files[at];

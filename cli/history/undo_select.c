@@ -8,9 +8,9 @@
 
 #include "base/login_user.h"
 #include "base/proto.h"
-#include "cli/common/tree_client.h"
+#include "cli/change/change.h"
 #include "cli/common/authors.h"
-#include "cli/change/trees.h"
+#include "cli/common/tree_client.h"
 #include "cli/history/file_role.h"
 #include "cli/history/show_edits.h"
 #include "client/local/synced.h"
@@ -308,7 +308,7 @@ enum cli_exit undo_select(struct revert *revert, struct edit_reader *reader)
 	TRY_EXIT(has_range ? edit_reader_range(reader, edit->first, edit->last, edit) : select_newest(revert, reader));
 	if (reader->is_unsupported)
 		return edit_reader_fail_unsupported();
-	if (edit->count != 0 && trees_asks_first(revert->invocation))
+	if (edit->count != 0 && change_asks_first(revert->invocation))
 		TRY_EXIT(select_offer_own(revert, reader));
 	if (edit->first != 0 && edit->first <= reader->history_start.revision)
 		return select_fail_compacted(revert);

@@ -9,9 +9,12 @@
 #include "base/clock.h"
 #include "base/proto.h"
 #include "base/visible.h"
+#include "cli/change/checks.h"
+#include "cli/change/report.h"
+#include "cli/common/message.h"
 #include "cli/common/tree_client.h"
-#include "cli/change/checked.h"
-#include "cli/change/trees.h"
+#include "cli/restore/outcome.h"
+#include "cli/restore/sources.h"
 #include "cli/sync/session.h"
 #include "cli/sync/show.h"
 #include "client/terminal/terminal.h"
@@ -63,7 +66,7 @@ bool restore_warn_unpublished(const struct invocation *invocation, const char *c
 {
 	AUTO_SESSION struct session session = {.invocation = invocation, .arena = arena};
 	const char *top = arena_dup_string(arena, scope_trim(key));
-	bool is_open = checked_knows_paths(invocation) && session_open(&session) == EXIT_OK;
+	bool is_open = change_knows_paths(invocation) && session_open(&session) == EXIT_OK;
 	bool has_any = false;
 	for (size_t at = 0; is_open && at < session.list.count; at++) {
 		const char *below = restore_part_of(invocation, top, &session.list.all[at], arena);
@@ -158,7 +161,7 @@ static void restore_describe(const struct session *session, const struct undo *u
 }
 
 /* The files may have had other contents at the time in --at, because the history lacks unpublished edits. */
-static void restore_print(const struct trees_restored *restored, struct arena *arena)
+static void restore_print(const struct restore_outcome *restored, struct arena *arena)
 {
 	const Etcfs__Control__RestoreResponse *response = &restored->response;
 	if (restored->moment.time_ns != 0)
@@ -166,20 +169,20 @@ static void restore_print(const struct trees_restored *restored, struct arena *a
 		        "from revision %" PRId64 ", the last one published before %s\n"
 		        "the restored files lose all edits that were not published by then, even earlier ones\n",
 		        response->at_revision, moment_words(restored->moment.time_ns, clock_wall_ns(), arena));
-	trees_print(response->changes, response->n_changes, arena);
+	change_print(response->changes, response->n_changes, arena);
 }
 
 static enum cli_exit restore_confirm(struct session *session, const struct synced *synced, struct undo *undo)
 {
 	struct bytes shown = session_digest(&undo->past, undo->choice.below, session->arena);
 	if (!session_confirms(session, "Restore this on this machine only?"))
-		return trees_declined();
+		return change_declined();
 	enum cli_exit status = restore_run(session, synced, ROUND_DRY_RUN, undo);
 	return status == EXIT_OK ? session_check_shown(&undo->past, undo->choice.below, shown) : status;
 }
 
 static enum cli_exit restore_undo(struct session *session, const struct synced *synced, struct undo *undo,
-                                  struct trees_restored *restored)
+                                  struct restore_outcome *restored)
 {
 	const struct invocation *invocation = session->invocation;
 	const struct state *state = &session->round.state;
@@ -188,7 +191,7 @@ static enum cli_exit restore_undo(struct session *session, const struct synced *
 		return status;
 	restore_describe(session, undo, &restored->response);
 	bool changes = restored->response.n_changes != 0;
-	bool asks = changes && trees_asks_first(invocation);
+	bool asks = changes && change_asks_first(invocation);
 	if (asks && !invocation->json)
 		restore_print(restored, session->arena);
 	if (asks && (status = restore_confirm(session, synced, undo)) != EXIT_OK)
@@ -216,7 +219,7 @@ static enum cli_exit restore_undo(struct session *session, const struct synced *
 static enum cli_exit restore_locally(struct session *session)
 {
 	struct invocation local = *session->invocation;
-	struct trees_restored restored = {.response = ETCFS__CONTROL__RESTORE_RESPONSE__INIT};
+	struct restore_outcome restored = {.response = ETCFS__CONTROL__RESTORE_RESPONSE__INIT};
 	struct selection selection;
 	struct tree_listing past;
 	const char *obstacle = restore_select(session, &selection);
@@ -243,27 +246,50 @@ static enum cli_exit restore_locally(struct session *session)
 /* A script must fail without a quorum, because it expects the other machines to get the files. */
 static enum cli_exit restore_offer(struct session *session)
 {
-	if (!checked_knows_paths(session->invocation) || session_open(session) != EXIT_OK ||
+	if (!change_knows_paths(session->invocation) || session_open(session) != EXIT_OK ||
 	    restore_select(session, &(struct selection){0}) != NULL || session->cluster.facts.has_quorum)
 		return EXIT_FAILED;
 	command_fail(EXIT_OK, "without a quorum, 'etcfs restore --local' can restore the files on this machine only");
-	return trees_asks_first(session->invocation) ? restore_locally(session) : EXIT_FAILED;
+	return change_asks_first(session->invocation) ? restore_locally(session) : EXIT_FAILED;
 }
 
 /* ---- the command ---- */
 
+static enum cli_exit restore_check_options(const struct invocation *invocation, struct arena *arena)
+{
+	if (invocation->argument_count == 0)
+		return command_fail(EXIT_USAGE,
+		                    "usage: etcfs restore PATH, or --users [NAME]; see 'etcfs restore --help'");
+	if (invocation->users && (invocation->to != NULL || invocation->checks[0] != NULL))
+		return command_fail(EXIT_USAGE, "--users cannot be combined with --to or --check");
+	if (invocation->at != NULL && invocation->from != NULL)
+		return command_fail(EXIT_USAGE, "--at and --from cannot be used together; use --at to restore from the "
+		                                "history, or --from to restore from a backup");
+	if (invocation->from == NULL && invocation->to != NULL)
+		return command_fail(EXIT_USAGE, "--to requires --from");
+	if (invocation->from == NULL && invocation->at == NULL)
+		return command_fail(EXIT_USAGE,
+		                    "missing --at or --from; run 'etcfs restore --at WHEN %s', where WHEN is a "
+		                    "revision, a time or an age (-10m), or use --from BACKUP",
+		                    invocation->users ? "--users [NAME]" : invocation->arguments[0]);
+	return message_check(invocation, arena);
+}
+
 static enum cli_exit command_restore(const struct invocation *invocation, struct arena *arena)
 {
 	AUTO_SESSION struct session session = {.invocation = invocation, .arena = arena};
-	enum cli_exit status = trees_check_restore(invocation, arena);
+	enum cli_exit status = restore_check_options(invocation, arena);
 	if (status != EXIT_OK)
 		return status;
-	if (invocation->local && !checked_knows_paths(invocation))
+	if (invocation->local && !change_knows_paths(invocation))
 		return command_fail(EXIT_FAILED,
 		                    "--local changes this machine's files, so it requires root and a local node");
 	if (invocation->local)
 		return (status = session_open(&session)) == EXIT_OK ? restore_locally(&session) : status;
-	status = trees_restore(invocation, arena);
+	if (invocation->from != NULL)
+		status = restore_from_backup(invocation, arena);
+	else
+		status = (invocation->users ? restore_accounts : restore_from_history)(invocation, arena);
 	if (status == EXIT_FAILED)
 		return restore_offer(&session);
 	if (status != EXIT_OK || invocation->dry_run)

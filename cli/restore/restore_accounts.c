@@ -10,8 +10,9 @@
 
 #include "base/proto.h"
 #include "cli/common/account_keys.h"
-#include "cli/change/trees.h"
 #include "cli/local/local.h"
+#include "cli/restore/outcome.h"
+#include "cli/restore/sources.h"
 #include "client/node/client.h"
 
 /* Restoring a group gives no membership back to a deleted user: the next user of that name would get it. */
@@ -94,7 +95,7 @@ enum cli_exit restore_accounts(const struct invocation *invocation, struct arena
 	                                         .path = proto_data(bytes_of_string(invocation->arguments[0])),
 	                                         .whole = true,
 	                                         .remove = true};
-	struct trees_restored restored = {.response = ETCFS__CONTROL__RESTORE_RESPONSE__INIT};
+	struct restore_outcome restored = {.response = ETCFS__CONTROL__RESTORE_RESPONSE__INIT};
 	enum cli_exit status = moment_read(invocation->at, arena, &restored.moment);
 	Etcfs__Control__ExportRequest past = {.base = PROTO_BASE(etcfs__control__export_request),
 	                                      .path = request.path,
@@ -113,5 +114,6 @@ enum cli_exit restore_accounts(const struct invocation *invocation, struct arena
 	}
 	if (status == EXIT_OK)
 		status = restore_select_accounts(invocation, &request, arena);
-	return status == EXIT_OK ? restore_send(invocation, &request, &restored, arena) : status;
+	struct change change = change_of_import(invocation, &request, arena);
+	return status == EXIT_OK ? restore_make(&change, &restored) : status;
 }

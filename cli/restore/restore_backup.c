@@ -5,13 +5,12 @@
 
 #include "base/proto.h"
 #include "base/quantity.h"
-#include "cli/change/checked.h"
-#include "cli/change/trees.h"
 #include "cli/local/links.h"
 #include "cli/local/local.h"
 #include "cli/local/saved.h"
+#include "cli/restore/outcome.h"
+#include "cli/restore/sources.h"
 #include "client/node/client.h"
-#include "client/terminal/terminal.h"
 
 struct restoring {
 	const char *path; /* in the backup */
@@ -50,7 +49,7 @@ static enum cli_exit restoring_add(void *argument, const struct kv_record *recor
 	}
 	file->leave = is_same && file->link_to.len == 0; /* the first name may become another file */
 	restoring->bytes += local_size(file);
-	if (restoring->bytes > RESTORE_BYTES_MAX)
+	if (restoring->bytes > CHANGE_BYTES_MAX)
 		return command_fail(EXIT_FAILED,
 		                    "%s exceeds the limit of %d MiB for one revision; choose a smaller directory, or "
 		                    "use 'etcfs backup extract' followed by 'etcfs import'",
@@ -85,41 +84,10 @@ static enum cli_exit restoring_read_above(struct restoring *restoring)
 	return status;
 }
 
-enum cli_exit restore_send(const struct invocation *invocation, Etcfs__Control__ImportRequest *request,
-                           struct trees_restored *restored, struct arena *arena)
-{
-	const Etcfs__Control__ImportResponse *response;
-	bool asks = trees_asks_first(invocation);
-	request->dry_run = invocation->dry_run || asks;
-	enum cli_exit status = client_ask(invocation, "import", &request->base, arena, &response);
-	if (status != EXIT_OK)
-		return status;
-	restored->response.changes = response->changes;
-	restored->response.n_changes = response->n_changes;
-	if (asks && response->n_changes != 0) {
-		trees_print_restored(invocation, restored, arena);
-		if (!terminal_confirm("Restore this?"))
-			return trees_declined();
-		request->dry_run = false;
-		request->shown = trees_shown_at(response->at_revision, arena);
-		if (request->seen_revision == 0) /* files that somebody adds meanwhile stay */
-			request->seen_revision = response->at_revision;
-		status = client_ask(invocation, "import", &request->base, arena, &response);
-	}
-	if (status != EXIT_OK)
-		return status;
-	restored->response.changes = response->changes;
-	restored->response.n_changes = response->n_changes;
-	restored->response.revision = response->revision;
-	restored->is_shown = asks && response->n_changes != 0;
-	trees_print_end_of_restore(invocation, restored, arena);
-	return EXIT_OK;
-}
-
 static enum cli_exit restore_read(struct restoring *restoring, const struct invocation *invocation, struct arena *arena)
 {
 	const struct backup_about *about = backup_about(restoring->backup);
-	struct trees_restored restored = {.moment.time_ns = about->made_ns};
+	struct restore_outcome restored = {.moment.time_ns = about->made_ns};
 	etcfs__control__restore_response__init(&restored.response);
 	restored.response.at_revision = about->revision;
 	restored.response.at_time = (char *)saved_time(about->made_ns, arena);
@@ -138,10 +106,9 @@ static enum cli_exit restore_read(struct restoring *restoring, const struct invo
 		status = command_fail(EXIT_NOT_FOUND, "%s: no such file or directory in the backup", restoring->path);
 	if (status == EXIT_OK && invocation->users)
 		status = restore_select_accounts(invocation, restoring->request, arena);
+	struct change change = change_of_import(invocation, restoring->request, arena);
 	if (status == EXIT_OK)
-		status = checked_import(invocation, restoring->request, arena);
-	if (status == EXIT_OK)
-		status = restore_send(invocation, restoring->request, &restored, arena);
+		status = restore_make(&change, &restored);
 	links_fini(&restoring->links);
 	return status;
 }

@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "base/proto.h"
+#include "cli/change/change.h"
 #include "cli/common/message.h"
-#include "cli/change/trees.h"
 #include "cli/sync/entry.h"
 #include "cli/sync/show.h"
 #include "sync/service/serve.h"
@@ -260,9 +260,9 @@ static enum cli_exit choose_one(struct session *session, const struct selection 
 		             "warning: %s: the rollout has not released the latest change to this machine, but pull "
 		             "installs it immediately, and without a test; see 'etcfs rollout plan'",
 		             selection->synced->path);
-	if (status == EXIT_OK && trees_asks_first(session->invocation) && (removes || skips_stage)) {
+	if (status == EXIT_OK && change_asks_first(session->invocation) && (removes || skips_stage)) {
 		show_steps(&session->round);
-		status = session_confirms(session, question) ? session_look_again(session) : trees_declined();
+		status = session_confirms(session, question) ? session_look_again(session) : change_declined();
 	}
 	if (status == EXIT_OK && winner == SIDE_LOCAL)
 		status = session_confirm_private(session);

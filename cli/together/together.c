@@ -24,11 +24,10 @@
 #include "base/filename.h"
 #include "base/limits.h"
 #include "base/proto.h"
+#include "cli/change/report.h"
 #include "cli/common/message.h"
-#include "cli/change/checked.h"
 #include "cli/together/together_kept.h"
 #include "cli/together/together_room.h"
-#include "cli/change/trees.h"
 #include "client/node/client.h"
 #include "client/terminal/table.h"
 
@@ -212,7 +211,7 @@ static void together_print(const struct together *together, const Etcfs__Control
 {
 	size_t count = response->n_changes;
 	if (together->invocation.json || together->invocation.dry_run)
-		trees_print_applied(&together->invocation, response, together->arena);
+		change_print_applied(&together->invocation, response, together->arena);
 	else if (isatty(STDERR_FILENO) && count == 0)
 		fprintf(stderr, "etcfs: the command made no changes\n");
 	else if (isatty(STDERR_FILENO))
@@ -230,22 +229,29 @@ static void together_warn(const struct together *together)
 		             table_escape(bytes_of_string(name->path), 0, together->arena));
 }
 
+/* A user other than root may be unable to list the directory, but has its export. */
+static struct change_files together_list_originals(const struct together *together)
+{
+	const struct work *work = &together->work;
+	Etcfs__Control__ApplyFile **files = arena_zero(together->arena, work->original_count, sizeof(void *));
+	for (size_t at = 0; at < work->original_count; at++)
+		files[at] = (Etcfs__Control__ApplyFile *)work->originals[at].file.real;
+	return (struct change_files){files, work->original_count};
+}
+
 static enum cli_exit together_send(struct together *together)
 {
 	Etcfs__Control__AmendRequest *request = &together->request;
-	const Etcfs__Control__ApplyResponse none = {.base = PROTO_BASE(etcfs__control__apply_response),
-	                                            .at_revision = request->base_revision},
-	                                    *response = &none;
 	enum cli_exit status = work_request(&together->work, request);
-	request->dry_run = together->invocation.dry_run;
 	if (together->invocation.checks[0] == NULL) /* A service's check must also be able to see the old files. */
 		room_leave(&together->room);
+	struct change change = change_of_amend(&together->invocation, request, together->arena);
+	change.is_handwritten = true;
+	change.present = together_list_originals(together);
 	if (status == EXIT_OK)
-		status = checked_amend(&together->invocation, request, together->arena);
-	if (status == EXIT_OK && request->n_files + request->n_removed != 0)
-		status = client_ask(&together->invocation, "amend", &request->base, together->arena, &response);
+		status = change_make(&change);
 	if (status == EXIT_OK)
-		together_print(together, response);
+		together_print(together, (const Etcfs__Control__ApplyResponse *)change.result.response);
 	return status;
 }
 

@@ -116,6 +116,8 @@ static enum err match_put(struct tree_plan *plan, const struct tree_match *match
 	struct tree_making making = {plan, match->argument, wanted, now ? &whole : NULL, &scratch};
 	if (err == ERR_OK)
 		err = match->make(&making, &made);
+	if (err == ERR_OK && plan->goes_back)
+		err = tree_go_back(&making, &made);
 	return err == ERR_OK ? tree_plan_put(plan, now ? &whole : NULL, &made) : err;
 }
 

@@ -39,6 +39,8 @@ struct tree_match {
 	void *argument;
 };
 enum err tree_match(struct tree_plan *plan, const struct tree_match *match) MUST_USE;
+/* For tree_plan.goes_back: adapts a wanted record to the present one. */
+enum err tree_go_back(const struct tree_making *making, struct kv_record *wanted) MUST_USE;
 
 /* ---- pieces of a plan: store/subtree/plan.c ---- */
 

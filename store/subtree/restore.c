@@ -6,8 +6,8 @@ struct restore {
 	struct tree_records then;
 };
 
-/* The content gets its old times back, but the time of the change (ctime) is now. A key without an attr was written by
- * an API client, and gets none. */
+/* A deleted file gets its old times back, but the time of the change (ctime) is now. A key without an attr was written
+ * by an API client, and gets none. */
 static enum err restore_attr(struct tree_plan *plan, struct kv_record *record, struct arena *arena)
 {
 	struct attr attr;
@@ -129,6 +129,7 @@ enum err tree_restore(struct tree_plan *plan, int64_t revision)
 {
 	struct restore restore = {.revision = revision};
 	struct tree_match match = {.remove = true, .leaves_leased = true, .make = restore_make, .argument = &restore};
+	plan->goes_back = true;
 	enum err err = restore_read(plan, revision, &restore.then);
 	if (err == ERR_OK)
 		err = restore_read(plan, kv_view_revision(plan->view), &match.now);

@@ -16,6 +16,7 @@
  */
 #pragma once
 
+#include "base/idmap.h"
 #include "base/limits.h"
 #include "store/kv.h"
 #include "store/object/attr.h"
@@ -107,9 +108,16 @@ struct tree_plan {
 	struct kv_op *ops;
 	struct tree_change *changes;
 	size_t compare_count, op_count, change_count, bytes;
-	bool keeps_times;            /* a different modification time is a difference, too */
-	bool times_later;            /* but not of directories: their files may still follow */
-	bool takes_over;             /* written keys lose their lease, and are no longer open to etcd's clients */
+	bool keeps_times; /* a different modification time is a difference, too */
+	bool times_later; /* but not of directories: their files may still follow */
+	bool takes_over;  /* written keys lose their lease, and are no longer open to etcd's clients */
+	/* The wanted records are old versions. A file whose content they replace gets the current time, and any other
+	 * file keeps its time. tree_restore() sets this itself. */
+	bool goes_back;
+	/* With goes_back, a present owner or ACL stays if the old one has such an id. `was_converted`: the present one
+	 * is stored by name. May be NULL. */
+	bool (*locks_out)(enum idmap_kind kind, uint32_t id, bool was_converted);
+	size_t kept_owners;          /* The number of files for which that has happened. */
 	struct bytes guarded_parent; /* the last parent that got a guard */
 	bool parent_is_new;
 	size_t too_old_count; /* of a restore: files whose content is gone */

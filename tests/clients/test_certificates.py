@@ -14,6 +14,7 @@ import subprocess
 from lib.cluster import Cluster
 from lib.harness import BUILDDIR, expect, load, save, scaled, sh, until
 from lib.runner import run
+from lib.users import UID, User
 
 READY_SECONDS = 30
 RELOAD_SECONDS = 20  # The daemon looks every 3 s.
@@ -156,6 +157,18 @@ def commands_are_the_same_from_afar(certified):
     expect(far("get", "/large").strip() == value, "a large value")
 
 
+def new_files_of_a_remote_administrator_belong_to_root(certified):
+    """The uid of a CI job can be anybody's on the members."""
+    certified.cert("user --admin ci")
+    user, source = User(certified[1], certified.url, certified.folder / "ci"), certified.folder / "checkout"
+    sh(f"cp -r {certified.made}/ci . && mkdir -p {source}/sub && touch {source}/sub/new && chown -R {UID} ci {source}",
+       cwd=certified.folder)
+    user.does("etcfs", "apply", "--to", "/deployed/app", source)
+    user.does("etcfs", "apply", "--archive", "--to", "/archived", source)
+    said = sh("find deployed -printf '%U:%G\\n' | sort -u; stat -c %u archived/sub/new", cwd=certified[1].mount)
+    expect(said == f"0:0\n{UID}\n", f"only --archive keeps the owner: {said}")
+
+
 def a_watch_is_told_from_afar(certified):
     command = [BUILDDIR / "etcfs", "--endpoint", certified.url, "--certificates", certified.made / "alice", "watch",
                "/seen", "--json"]
@@ -267,5 +280,6 @@ if __name__ == "__main__":
         no_node_gets_the_key_of_an_administrator, a_full_disk_changes_nothing, other_clients_use_them,
         a_renewal_needs_no_restart, commands_are_the_same_from_afar, a_watch_is_told_from_afar,
         faults_of_tls_have_a_remedy, the_control_socket_takes_no_names,
+        new_files_of_a_remote_administrator_belong_to_root,
         users_of_the_machine_have_their_permissions, three_machines_get_an_encrypted_cluster,
         roles_count_when_users_are_enabled, needs=["openssl", "curl", "etcdctl"])

@@ -4,6 +4,7 @@ SYNC_TESTS = \
 	tests/sync/test_access.py \
 	tests/sync/test_accidents.py \
 	tests/sync/test_authors.py \
+	tests/sync/test_change_sequence.py \
 	tests/sync/test_checks.py \
 	tests/sync/test_commands.py \
 	tests/sync/test_conffiles.py \

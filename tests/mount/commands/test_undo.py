@@ -289,7 +289,8 @@ def random_edits_are_undone_exactly(team):
             said = team.undo("--edit", revisions, status=None)
             outcomes.add(is_conflict := "conflict: " in said)
             changed = _changed_parts(after, snapshot(team.top))
-            expect(not changed if is_conflict else changed <= parts and "etcfs: " not in said, f"{changed}: {said}")
+            is_quiet = not re.search("etcfs: (?!warning: .* becomes readable by )", said)
+            expect(not changed if is_conflict else changed <= parts and is_quiet, f"{changed}: {said}")
     expect(outcomes == {True, False}, "some older edits were undone, and some had conflicts")
 
 

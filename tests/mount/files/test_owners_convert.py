@@ -28,6 +28,8 @@ def a_numeric_cluster_warns_about_service_accounts(site):
         said = on(site[1], f"etcfs {command} >/dev/null")
         expect(said.count("the group bind is stored as the id 105") == 1 and "etcfs owners names" in said, said)
     expect(readers(site[2], site[2].mount, "app/key") == {"redis"}, "the number means another service on n2")
+    on(site[1], f"install -m 600 /etc/group app/listed; setfacl -m u:mysql:r app/listed; "
+                f"etcfs backup {site[1].folder / 'numeric'}")
     site.numeric = revision_of(site[1])
 
 
@@ -56,16 +58,37 @@ def a_conversion_asks_and_then_repairs_the_other_machines(site):
 
 
 @after(a_conversion_asks_and_then_repairs_the_other_machines)
-def an_old_number_is_locked_out_and_reported(site):
+def going_back_keeps_a_converted_owner(site):
     expect(not readers(site[2], site[2].mount, f".etcfs/at/{site.numeric}/app/key"), "the history grants nothing")
-    said = on(site[2], f"etcfs restore --yes --at {site.numeric} /app")
-    expect("the group 105 from before owners were converted" in said, said)
+    for source in f"--at {site.numeric}", f"--from {site[1].folder / 'numeric'}":
+        on(site[2], "echo typo >app/key; echo typo >app/listed")
+        said = on(site[2], f"etcfs restore --yes {source} /app")
+        expect("2 files keep their present owner or ACL" in said and "warning" not in said, said)
+        expect("typo" not in on(site[2], "cat app/key app/listed"), "the content is restored")
+        site.expect_readers("app/key", "bind")
+        site.expect_readers("app/listed", "mysql")
+
+
+@after(going_back_keeps_a_converted_owner)
+def a_deleted_file_comes_back_with_a_warning(site):
+    on(site[2], "rm app/key")
+    for option in "--dry-run", "--yes":
+        said = on(site[2], f"etcfs restore {option} --at {site.numeric} /app/key")
+        expect("/app/key has the group 105 from before owners were converted" in said, said)
     site.expect_readers("app/key")
     on(site[1], "etcfs owners names --yes")
     said = on(site[2], "etcfs undo --yes /app")
-    expect("the group 105 from before owners were converted" in said, said)
-    on(site[1], "etcfs owners names --yes")
+    expect("1 file keeps its present owner" in said, said)
     site.expect_readers("app/key", "bind")
+
+
+@after(a_conversion_asks_and_then_repairs_the_other_machines)
+def going_back_restores_a_number_that_no_account_has(site):
+    """Containers often run with such a uid."""
+    on(site[1], "install -o 998 -m 600 /dev/null container")
+    before = revision_of(site[1])
+    on(site[1], f"chown root container; etcfs restore --yes --at {before} /container")
+    expect(on(site[1], "stat -c %u container; rm container") == "998\n", "the accidental chown is undone")
 
 
 @after(a_conversion_asks_and_then_repairs_the_other_machines)
@@ -121,7 +144,8 @@ def _prepare():
 if __name__ == "__main__":
     run_groups(Group(Machines(2, ["/app"]), a_numeric_cluster_warns_about_service_accounts,
                      old_members_prevent_a_conversion_and_old_observers_are_named,
-                     a_conversion_asks_and_then_repairs_the_other_machines, an_old_number_is_locked_out_and_reported,
+                     a_conversion_asks_and_then_repairs_the_other_machines, going_back_keeps_a_converted_owner,
+                     a_deleted_file_comes_back_with_a_warning, going_back_restores_a_number_that_no_account_has,
                      numbers_allow_a_downgrade),
                Group(Machines(2), an_interrupted_conversion_can_be_repeated),
                Group(Machines(2, initial_owners="1-999"), the_setting_survives_a_recovery_and_a_backup),

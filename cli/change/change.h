@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The one way in which a command changes files in the cluster. The command builds a request, and change_make() plans
+ * it, checks it, shows it with its warnings, asks, and commits it. A protection that is added here therefore applies to
+ * every command. All functions print their errors.
+ */
+#pragma once
+
+#include "api/control/control.h"
+#include "cli/common/command.h"
+
+enum { CHANGE_BYTES_MAX = CONTROL_FRAME_BYTES_MAX - (1 << 20) /* for the files in one request */ };
+
+struct change;
+
+enum change_step { CHANGE_PLAN, CHANGE_COMMIT };
+
+/* The daemon's methods differ in their fields, so each kind of request has a row with these operations. */
+struct change_kind {
+	/* Sends the request, as a dry run for the plan, and sets `result`. The plan also sets `planned_at`. */
+	enum cli_exit (*send)(struct change *change, enum change_step step);
+	/* Makes the request fail if somebody else has changed its files since the plan. NULL if it always does. */
+	void (*guard)(struct change *change);
+};
+
+struct change_result {
+	Etcfs__Control__PlannedChange **changes;
+	size_t count;
+	int64_t revision;     /* It is 0 unless something was committed. */
+	uint64_t kept_owners; /* See RestoreResponse. */
+	const ProtobufCMessage *response;
+};
+
+/* Sorted by name, except that the path itself comes first. The names are relative to the path. */
+struct change_files {
+	Etcfs__Control__ApplyFile *const *all;
+	size_t count;
+};
+
+struct change_question {
+	const char *text;    /* If it is NULL, there is nothing to ask. */
+	const char *refusal; /* The error for a script without --yes. If it is NULL, a script continues. */
+	const char *advice;  /* It follows a "no", and may be NULL. */
+};
+
+struct change {
+	/* The change_of_…() functions set these. */
+	const struct invocation *invocation;
+	struct arena *arena;
+	const struct change_kind *kind;
+	void *request;
+	struct bytes path;
+	struct change_files files; /* The files to write. */
+	bool keeps_owners;         /* Existing files keep their owners and extended attributes. */
+	bool keeps_unknown;        /* Existing files keep all their attributes if the new version has none. */
+	bool goes_back;            /* The files are old versions, from the history or from a backup. */
+
+	/* The command may set these. */
+	enum cli_exit (*show)(const struct change *change, struct change_question *ret_question);
+	void *context;
+	bool is_handwritten;         /* The user has edited the present files, so missing tags need no confirmation. */
+	struct change_files present; /* The present files, if the command has them and its user may not list them. */
+
+	/* The plan sets these. */
+	struct change_result result;
+	int64_t planned_at;
+	int64_t past_revision; /* If it is set, `files` is empty, and the files come from this revision. */
+	bool is_partial;       /* The change is too large to keep in memory, so `result` has only its beginning. */
+};
+
+/* The request must be complete, and is lent as long as the change is used. The owner of an apply's new files is the
+ * user who runs this program. An import must restore old versions in one revision. */
+struct change change_of_apply(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request,
+                              struct arena *arena);
+struct change change_of_amend(const struct invocation *invocation, Etcfs__Control__AmendRequest *request,
+                              struct arena *arena);
+struct change change_of_import(const struct invocation *invocation, Etcfs__Control__ImportRequest *request,
+                               struct arena *arena);
+struct change change_of_restore(const struct invocation *invocation, Etcfs__Control__RestoreRequest *request,
+                                struct arena *arena);
+
+/* Afterwards, `result` describes what was committed, or in a dry run what would have been. */
+enum cli_exit change_make(struct change *change) MUST_USE;
+
+/* Whether somebody is there to confirm a change, and has not done so in advance. */
+bool change_asks_first(const struct invocation *invocation);
+enum cli_exit change_ask(const struct invocation *invocation, const struct change_question *question) MUST_USE;
+/* Says that nothing was changed. */
+enum cli_exit change_declined(void);
+size_t change_count_removed(const struct change_result *result);
+
+/* Checks that the user may change files through this node, and finds the cluster's current revision. */
+enum cli_exit change_find_revision(const struct invocation *invocation, struct arena *arena,
+                                   int64_t *ret_revision) MUST_USE;
+/* The condition that none of a request's files has changed since this revision. It is in the arena. */
+Etcfs__Control__Shown *change_unless_changed_since(int64_t revision, struct arena *arena);

@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* etcfs apply: copies a local directory to the cluster in one revision. */
+#include <sys/stat.h>
+
+#include "base/proto.h"
+#include "cli/change/plan.h"
+#include "cli/change/report.h"
+#include "cli/common/message.h"
+#include "cli/common/owner_list.h"
+#include "cli/common/tree_client.h"
+#include "cli/files/foreign.h"
+#include "cli/local/local.h"
+#include "client/node/client.h"
+
+/* The modes are put into the request, so that older daemons keep them too. If somebody then makes a file private before
+ * the request arrives, it must fail instead of reverting that. */
+static enum cli_exit apply_keep_modes(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request,
+                                      struct arena *arena)
+{
+	struct tree_listing now;
+	TRY_EXIT(tree_list(invocation, invocation->to ?: "/", NULL, arena, &now));
+	for (size_t at = 0; at < now.count; at++) {
+		struct bytes name = plan_name_of(proto_bytes(request->path), proto_bytes(now.entries[at]->key));
+		Etcfs__Control__ApplyFile *file =
+		    plan_find_file((struct change_files){request->files, request->n_files}, name);
+		if (file != NULL && (file->mode & S_IFMT) == (now.entries[at]->mode & S_IFMT))
+			file->mode = now.entries[at]->mode;
+	}
+	request->shown = change_unless_changed_since(now.revision, arena);
+	return EXIT_OK;
+}
+
+static enum cli_exit apply_show(const struct change *change, struct change_question *ret_question)
+{
+	const struct change_result *plan = &change->result;
+	ret_question->text = change_question_of_copy(change, plan->count, change_count_removed(plan), "Apply them?");
+	if (ret_question->text != NULL)
+		change_print(plan->changes, plan->count, change->arena);
+	return EXIT_OK;
+}
+
+/* The revision has changed the times of the directories. So this sends the directories again, alone. */
+static enum cli_exit apply_directory_times(const struct invocation *invocation,
+                                           const Etcfs__Control__ApplyRequest *whole, struct arena *arena)
+{
+	const Etcfs__Control__ApplyResponse *response;
+	Etcfs__Control__ApplyRequest request = *whole;
+	request.files = arena_take(arena, whole->n_files * sizeof *request.files);
+	request.n_files = 0;
+	request.remove = request.dry_run = false;
+	request.existing = true; /* somebody may have removed one since */
+	request.base_revision = 0;
+	request.shown = NULL;
+	for (size_t at = 0; at < whole->n_files; at++)
+		if (S_ISDIR(whole->files[at]->mode))
+			request.files[request.n_files++] = whole->files[at];
+	return request.n_files != 0 ? client_ask(invocation, "apply", &request.base, arena, &response) : EXIT_OK;
+}
+
+static enum cli_exit command_apply(const struct invocation *invocation, struct arena *arena)
+{
+	Etcfs__Control__ApplyRequest request = {.base = PROTO_BASE(etcfs__control__apply_request),
+	                                        .path = proto_data(bytes_of_string(invocation->to ?: "/")),
+	                                        .archive = invocation->archive,
+	                                        .remove = invocation->remove};
+	Etcfs__Control__ApplyResponse local = ETCFS__CONTROL__APPLY_RESPONSE__INIT;
+	if (invocation->keep_modes && invocation->archive)
+		return command_fail(EXIT_USAGE,
+		                    "--keep-modes cannot be combined with --archive, which copies the modes");
+	TRY_EXIT(message_check(invocation, arena));
+	TRY_EXIT(local_read_without(invocation, arena, &request, &local));
+	if (invocation->keep_modes)
+		TRY_EXIT(apply_keep_modes(invocation, &request, arena));
+	struct change change = change_of_apply(invocation, &request, arena);
+	change.show = apply_show;
+	TRY_EXIT(change_make(&change));
+	Etcfs__Control__ApplyResponse response = *(const Etcfs__Control__ApplyResponse *)change.result.response;
+	response.left_out = local.left_out;
+	response.n_left_out = local.n_left_out;
+	change_print_applied(invocation, &response, arena);
+	if (request.archive && !invocation->dry_run)
+		TRY_EXIT(apply_directory_times(invocation, &request, arena));
+	foreign_warn(invocation);
+	if (request.archive) /* Otherwise the files belong to the caller, as if saved on the mount. */
+		owner_warn_numeric(&request.base);
+	return EXIT_OK;
+}
+
+const struct command cmd_apply = {
+    .name = "apply",
+    .group = "Many files",
+    .summary = "copy a local directory to the cluster atomically",
+    .usage = "DIR",
+    .arguments = {{.type = ARG_LOCAL_DIRECTORY}},
+    .options = {OPT_TIMEOUT, OPT_TO, OPT_DELETE, OPT_WITH_SECRETS, OPT_ARCHIVE, OPT_KEEP_MODES, OPT_CHECK, OPT_MESSAGE,
+                OPT_DRY_RUN, OPT_YES},
+    .run = command_apply,
+    .help = "Deploys a local directory, such as a git checkout, to the path given by --to (default: /).\n"
+            "Files, directories and symbolic links that differ are written in one revision, or not at all.\n"
+            "DIR can also be a single file. For a tree that is too large for one revision, use etcfs import.\n"
+            "\n"
+            "Files get their local mode, with a warning if that gives one more readers. git stores no modes,\n"
+            "so pass --keep-modes for a checkout. Existing files keep their owner and extended attributes.\n"
+            "New files belong to you, or to root if you are a remote administrator, and to the group of a\n"
+            "setgid directory. --archive preserves everything that cp -a does instead: owners, modes, times,\n"
+            "ACLs, extended attributes, hard links, special files.\n"
+            "\n"
+            "On a terminal, it asks first if files would be deleted or --to is missing. See COPYING TREES in\n"
+            "etcfs(1).\n"
+            "\n"
+            "Examples\n"
+            "  etcfs apply --to /nginx ./nginx\n"
+            "  etcfs apply --delete --keep-modes --dry-run --to /nginx ./nginx\n"
+            "  etcfs apply --archive --to /host /backup/host\n",
+};

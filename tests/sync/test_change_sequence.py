@@ -1,0 +1,240 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""Tries every command that changes files against every protection of cli/change/. Each command turns the present
+version of a file into a wanted one, which also exists in the history, in a backup and in a local directory."""
+
+import os
+import re
+import shlex
+import sys
+import time
+from dataclasses import dataclass
+
+from lib.former import SOURCE
+from lib.harness import expect, load, save, sh
+from lib.runner import cases_in, run
+from lib.synced import Site
+from mount.commands.terminal import typed
+
+NAME, EXTRA = "anna:passwd", "bert:passwd"  # With these names, the files can also be accounts.
+MARK = "setfattr -n trusted.etcfs.owner -v etcfs-0.4-template:root:root $FILE"
+LOCKED_OUT = 2010000005  # This is the hash of a name, which grants nothing while owners are stored as numbers.
+
+
+@dataclass
+class _Command:
+    source: str  # the file that calls change_make() or restore_make()
+    words: str
+    asks: bool = True  # Otherwise the user edits the files, and there is no --yes.
+    archives: bool = False  # It copies times and owners, as cp -a does.
+    lacks: tuple = ()
+    top: str = "/app"
+
+
+COMMANDS = {
+    "apply": _Command("files/apply.c", "apply {options} --delete --to {top} {new}"),
+    "import": _Command("files/import.c", "import {options} --delete --to {top} {new}", archives=True),
+    "edit": _Command("files/edit.c", "edit {options} {top}", asks=False, lacks=("--dry-run",)),
+    "together": _Command("together/together.c", "together {options} {mounted} cp -aT {new} {mounted}", asks=False,
+                         archives=True),
+    "restore": _Command("restore/restore_history.c", "restore {options} --at {wanted} {top}"),
+    "restore --from": _Command("restore/restore_backup.c", "restore {options} --from {backup} {top}"),
+    "restore --users": _Command("restore/restore_accounts.c", "restore {options} --users --at {wanted}",
+                                lacks=("--check",), top="/etcfs-users"),
+    "undo": _Command("history/undo.c", "undo {options} --edit {first}-{last} {top}"),
+}
+
+
+class _Trial:
+    """`wanted` and `present` are scripts that make the two versions of $FILE."""
+
+    def __init__(self, machine, command, wanted, present):
+        self.machine, self.command, self.node = machine, command, machine.node
+        self.mounted = self.node / command.top[1:]
+        self.file, self.key = self.mounted / NAME, f"{command.top}/{NAME}"
+        self.places = {"top": command.top, "mounted": self.mounted, "new": machine.root / "new",
+                       "backup": machine.root / "backup"}
+        revision = int(self._prepare("rm -rf {mounted} {new} {backup}; mkdir {mounted}; echo wanted >$FILE; " + wanted +
+                                     "; touch -d 2001-01-01 $FILE; cp -a {mounted} {new}"))
+        if "{backup}" in command.words:
+            self.node.etcfs("backup", self.places["backup"])
+        last = int(self._prepare(f"echo present >$FILE; {present}; echo extra >{{mounted}}/{EXTRA}"))
+        self.places.update(wanted=revision, first=revision + 1, last=last)
+        self.before = self._state()
+
+    def _prepare(self, script):
+        for name, value in self.places.items():
+            script = script.replace(f"{{{name}}}", str(value))
+        return sh(f"set -e; umask 022; FILE={self.file}; {script}; cat {self.node / '.etcfs/revision'}")
+
+    def _state(self):
+        return self.node.status()["revision"], load(self.file)
+
+    def _words(self, options):
+        return self.command.words.format(options=options, **self.places)
+
+    def run(self, options="", status=0, yes=True):
+        options += " --yes" if yes and self.command.asks else ""
+        return self.machine.sh(f"EDITOR='cp -aT {self.places['new']}' etcfs {self._words(options)}", status)
+
+    def answer(self, **options):
+        return typed(self.node, *shlex.split(self._words("")), **options)
+
+    def expect_unchanged(self, said):
+        expect(self._state() == self.before, f"nothing has changed: {said}")
+
+    def expect_changed(self, said, text="wanted\n"):
+        expect(load(self.file) == text, f"the file has changed: {said}")
+
+
+def _for_each(site, attempt, wanted=":", present=":", only=lambda command: True):
+    with site.machines(1) as (machine,):
+        for name, command in COMMANDS.items():
+            if only(command):
+                print(f"     {name}")
+                attempt(_Trial(machine, command, wanted, present))
+
+
+def every_command_that_changes_files_has_a_row(_):
+    def having(pattern):
+        return {str(path.relative_to(SOURCE / "cli")) for path in (SOURCE / "cli").rglob("*.c")
+                if path.parent.name != "change" and re.search(pattern, path.read_text())}
+
+    callers = having(r"\b(change|restore)_make\(") - {"restore/outcome.c"}
+    expect(callers == {command.source for command in COMMANDS.values()}, f"each of these needs a row: {callers}")
+    # These three also send requests of their own: for the times of directories, in parts, and as a first test.
+    senders = having(r'client_\w+\([^;]*"(apply|amend|import|restore)"')
+    expect(senders == {"files/apply.c", "files/import.c", "together/together.c"}, f"use change_make() in {senders}")
+
+
+def a_failing_check_of_the_machine_stops_the_change(site):
+    def attempt(trial):
+        folder = trial.machine / "systemd/system/etcfs-reload@app.service.d"
+        folder.mkdir(parents=True, exist_ok=True)
+        save(folder / "service.conf", f"\n[X-Etcfs]\nKey={trial.command.top}\nCheck=! grep wanted {trial.file}\n")
+        said = trial.run(status=1)
+        expect("the check '! grep wanted" in said, said)
+        trial.expect_unchanged(said)
+        if "--check" not in trial.command.lacks:
+            trial.expect_unchanged(trial.run(f"--check 'grep present {trial.file}'", 1))
+            trial.expect_changed(trial.run("--check true"))
+    _for_each(site, attempt)
+
+
+def a_template_does_not_lose_its_tags_unnoticed(site):
+    def attempt(trial):
+        said = trial.run(status=1 if trial.command.asks else 0, yes=False)
+        expect("a version without tags" in said, said)
+        if trial.command.asks:
+            trial.expect_unchanged(said)
+            said = trial.run()
+        trial.expect_changed(said)
+    _for_each(site, attempt, MARK, "echo '{{etcfs shortname}}' >$FILE")
+
+
+def an_invalid_template_is_refused(site):
+    def attempt(trial):
+        said = trial.run(status=1)
+        expect("is invalid" in said, said)
+        trial.expect_unchanged(said)
+    _for_each(site, attempt, MARK + "; echo '{{etcfs typo}}' >$FILE", "echo '{{etcfs shortname}}' >$FILE")
+
+
+def a_save_during_the_question_is_not_overwritten(site):
+    def attempt(trial):
+        said = trial.answer(answer="y", status=1, meanwhile=lambda: save(trial.file, "colleague\n"))
+        expect("someone else has changed" in said, said)
+        trial.expect_changed(said, "colleague\n")
+        expect((trial.mounted / EXTRA).exists(), "no part of the change was made")
+    _for_each(site, attempt, only=lambda command: command.asks)
+
+
+def a_save_during_the_check_is_not_overwritten(site):
+    def attempt(trial):
+        said = trial.run(f"--check 'etcfs put {trial.key} colleague'", 1)
+        expect("someone else has changed" in said, said)
+        trial.expect_changed(said, "colleague")
+    _for_each(site, attempt, only=lambda command: "--check" not in command.lacks)
+
+
+def a_no_changes_nothing_and_a_yes_does(site):
+    def attempt(trial):
+        trial.expect_unchanged(trial.answer(answer="n", status=1))
+        trial.expect_changed(trial.answer(answer="y"))
+    _for_each(site, attempt, only=lambda command: command.asks)
+
+
+def a_dry_run_warns_of_new_readers_and_changes_nothing(site):
+    def attempt(trial):
+        warning = f"warning: {trial.key} becomes readable by all users (mode 600 to 644)"
+        if "--dry-run" not in trial.command.lacks:
+            said = trial.run("--dry-run")
+            expect(warning in said and "a dry run" in said, said)
+            trial.expect_unchanged(said)
+        said = trial.run()
+        expect(warning in said, said)
+        trial.expect_changed(said)
+    _for_each(site, attempt, present="chmod 600 $FILE")
+
+
+def the_message_is_recorded(site):
+    def attempt(trial):
+        said = trial.run("--message 'the reason'")
+        expect("warning" not in said, said)
+        expect("the reason" in trial.node.etcfs("log", "--json", "--limit", "1", trial.key), "the log has the message")
+    _for_each(site, attempt)
+
+
+def only_an_archive_sets_times_and_owners_back(site):
+    def attempt(trial):
+        began = time.time()
+        said = trial.run()
+        trial.expect_changed(said)
+        status = trial.file.stat()
+        expect((status.st_mtime < began, status.st_uid == LOCKED_OUT) == (trial.command.archives,) * 2,
+               f"the time {status.st_mtime} and the owner {status.st_uid}: {said}")
+    _for_each(site, attempt, f"chown {LOCKED_OUT} $FILE", "chown 1 $FILE")
+
+
+def each_kind_of_new_reader_is_named(site):
+    cases = {  # the present attributes, the wanted ones, and who gains access
+        "group": ("chmod 600", "chmod 640", "the group 5"),
+        "regrouped": ("chmod 640", "chmod 640 $0; chgrp 6", "the group 6"),
+        "given": ("chmod 600", "chmod 600 $0; chown 7", "the user 7"),
+        "listed": ("chmod 640", "chmod 640 $0; setfacl -m u:8:r", "the user 8"),
+        "unmasked": ("chmod 600 $0; setfacl -m u:8:r,m::-", "chmod 600 $0; setfacl -m u:8:r", "the user 8"),
+        "synced": ("chmod 640 $0; chgrp 0 $0; setfattr -n trusted.etcfs.owner -v root:adm",
+                   "chmod 640 $0; chgrp 0 $0; setfattr -n trusted.etcfs.owner -v root:www", "the group www"),
+        "directory": ("rm $0; mkdir -m 700", "rm $0; mkdir -m 711", "all users"),
+        "public": ("chmod 644", "chown 7:6", None),
+        "closed": ("chmod 644", "chmod 600", None),
+        "unused": ("chmod 600", "chmod 600 $0; chgrp 6", None),
+    }
+    with site.machines(1):
+        revisions = []
+        for side in (1, 0):
+            sh("rm -rf app; mkdir app", cwd=site[1].mount)
+            for name, case in cases.items():
+                sh(f"sh -ec 'install -g 5 -m 644 /dev/null $0; {case[side]} $0' {name}", cwd=site[1] / "app")
+            revisions.append(site[1].status()["revision"])
+        said = site[1].etcfs("restore", "--dry-run", "--at", revisions[0], "/app")
+        found = dict(re.findall(r"/app/(\w+) becomes readable by ([\w ]+\w)", said))
+        expect(found == {name: case[2] for name, case in cases.items() if case[2]}, said)
+
+
+def a_deployment_can_keep_the_modes(site):
+    with site.machines(1) as (machine,):
+        trial = _Trial(machine, COMMANDS["apply"], "install -m 755 /dev/null {mounted}/new", "rm {mounted}/new; "
+                       "chmod 600 $FILE")
+        expect("--keep-modes" in trial.run("--dry-run"), "the warning names the option")
+        trial.run("--keep-modes --archive", 2)
+        said = trial.run("--keep-modes")
+        trial.expect_changed(said)
+        modes = [os.stat(path).st_mode & 0o777 for path in (trial.file, trial.mounted / "new")]
+        expect(modes == [0o600, 0o755] and "warning" not in said, f"only a new file gets its local mode: {said}")
+
+
+if __name__ == "__main__":
+    run(Site(1), *cases_in(sys.modules[__name__]), needs=["setfattr", "setfacl"],
+        essential=[every_command_that_changes_files_has_a_row, a_failing_check_of_the_machine_stops_the_change,
+                   a_deployment_can_keep_the_modes])
