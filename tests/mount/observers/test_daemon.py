@@ -232,9 +232,24 @@ def the_audit_log_has_each_change_once(cluster):
         expect({line["cluster"] for line in lines} == {cluster_id}, f"they name the cluster: {lines}")
 
 
+def a_member_that_serves_observers_can_have_every_other_part_too(cluster):
+    """Each part takes a place in fixed tables, such as that of the store's subscribers."""
+    n1 = cluster[1]
+    usual = dict(n1.options)
+    n1.ensure_stopped()
+    n1.options.update(copy_to=n1.folder / "copy", audit_log=n1.folder / "audit", backup_dir=n1.folder / "backups",
+                      listen_metrics_urls=f"http://127.0.0.1:{cluster.more_ports.take()}")
+    save(n1.start().wait_ready() / "everything", "1")
+    _wait_for(n1.folder / "copy/files/everything", "1")
+    n1.stop()
+    n1.options = usual
+    n1.start().wait_ready()
+
+
 run(ObservedCluster(1), wrong_options_are_refused_with_their_remedy, the_mount_only_reads_and_the_kernel_caches_it,
     a_first_start_shows_nothing_until_an_upstream_answers, a_killed_observer_starts_from_its_disk,
     a_reload_keeps_open_files_and_watches, a_full_disk_only_delays_changes, the_copy_loses_what_leaves_the_profile,
     the_audit_log_has_each_change_once, an_observer_is_never_younger_than_its_relay,
     the_permissions_of_the_root_follow, the_log_names_a_root_key_outside_the_profile,
+    a_member_that_serves_observers_can_have_every_other_part_too,
     essential=[the_mount_only_reads_and_the_kernel_caches_it, a_killed_observer_starts_from_its_disk])
