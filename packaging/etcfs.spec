@@ -12,11 +12,12 @@ Version: %{etcfs_version}
 Release: 1
 Summary: Keeps configuration files identical on a group of machines
 License: Apache-2.0 AND LGPL-2.1-only AND LGPL-2.1-or-later AND MIT AND BSD-2-Clause AND BSD-3-Clause AND Zlib AND bzip2-1.0.6 AND (GPL-3.0-or-later WITH GCC-exception-3.1)
-Requires: attr, coreutils, e2fsprogs, findutils, grep, sed, /usr/bin/umount
-Requires(post): coreutils
+Requires: attr, coreutils, diffutils, e2fsprogs, findutils, grep, sed, /usr/bin/umount
+Requires(post): coreutils, findutils, grep, sed
 Requires(preun): attr, coreutils, e2fsprogs, grep, sed, /usr/bin/umount
-Requires(postun): coreutils, findutils
+Requires(postun): coreutils, findutils, grep, sed
 Recommends: fuse3
+Suggests: git-core
 
 %description
 etcfs replicates configuration files with Raft. It can mount them as one

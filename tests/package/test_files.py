@@ -17,6 +17,8 @@ TOP = Path(__file__).resolve().parents[2]
 NOT_RELEASED = {".ci/run", ".github/workflows/check.yml", ".github/workflows/release.yml", ".gitignore"}
 # Packages that every build root of Debian has, or debhelper brings.
 OF_DEBHELPER = {"autoconf", "automake", "gcc", "libc6-dev", "make"}
+# Debian packages that the rpm requires under another name. None: it needs no entry, or it is used only on Debian.
+RPM_NAMES = {"mount": "/usr/bin/umount", "dash": None, "init-system-helpers": None}
 MAKE = f"env -u MAKEFLAGS -u MFLAGS -u MAKELEVEL make -C {BUILDDIR} --no-print-directory"
 
 
@@ -71,9 +73,12 @@ def the_debian_package_agrees_with_the_rest(_):
     expect((TOP / "debian/changelog").read_text().startswith(f"etcfs ({version})"), "debian/changelog has the version")
 
 
-def the_debian_package_depends_on_all_that_it_calls(_):
-    """Each word of the scripts and of the units' commands that names a program of this machine."""
-    scripts = [path.read_text() for path in (*TOP.glob("debian/etcfs.p*"), TOP / "packaging/maintainer.sh")]
+def _called_packages(*scripts):
+    """The packages of each word in the scripts and in the units' commands that names a program of this machine, and of
+    each program that etcfs starts by name. Only the export to Git needs git."""
+    scripts = [path.read_text() for path in (*scripts, TOP / "packaging/maintainer.sh")]
+    sources = "".join(path.read_text() for folder in ("cli", "client", "sync") for path in (TOP / folder).rglob("*.c"))
+    scripts += set(re.findall(r'(?:words\[\w*\] = \{|execlp\()\s*(?:\(char \*\))?"(\w+)"', sources)) - {"git"}
     units = [path.read_text().replace("\\\n", " ") for path in (TOP / "mountd/systemd").glob("*.service.in")]
     text = "\n".join([*scripts, *re.findall(r"(?m)^Exec\w+=(.*)", "\n".join(units))])
     text = re.sub(r'(?m)(^|\s)# .*|"etcfs: .*|etcfs watch', "", text)
@@ -81,12 +86,24 @@ def the_debian_package_depends_on_all_that_it_calls(_):
     builtins = set(sh("bash -c 'compgen -b -k'").split())
     patterns = " ".join(f"{folder}/{os.path.basename(word)}" for word in words - builtins
                         for folder in ("/bin", "/sbin", "/usr/bin", "/usr/sbin"))
-    owners = dict(re.findall(r"(?m)^([\w.+-]+): (/.*)", sh(f"dpkg-query --search {patterns}", status=None)))
+    return dict(re.findall(r"(?m)^([\w.+-]+): (/.*)", sh(f"dpkg-query --search {patterns}", status=None)))
+
+
+def the_debian_package_depends_on_all_that_it_calls(_):
+    owners = _called_packages(*TOP.glob("debian/etcfs.p*"))
     essential = re.findall(r"(?m)^yes (.*)", sh("dpkg-query --show --showformat '${Essential} ${Package}\\n'"))
     for control in ("debian/control", "packaging/deb.control"):
         depends = re.findall(r"[\w.+-]+", re.search(r"(?m)^Depends: (.*)", (TOP / control).read_text())[1])
         missing = {package: owners[package] for package in set(owners) - {*essential, *depends, "systemd", "etcfs"}}
         expect("e2fsprogs" in owners and not missing, f"missing in Depends of {control}: {missing}")
+
+
+def the_rpm_requires_all_that_it_calls(_):
+    """Unlike on Debian, no package is essential: the images of Rocky Linux and AlmaLinux lack even diff(1)."""
+    owners = _called_packages()
+    requires = re.search(r"(?m)^Requires: (.*)", (TOP / "packaging/etcfs.spec").read_text())[1].split(", ")
+    missing = {RPM_NAMES.get(package, package) for package in owners} - {*requires, None, "systemd", "etcfs"}
+    expect("diffutils" in owners and not missing, f"missing in Requires of the rpm: {missing}, by {owners}")
 
 
 def a_purge_names_the_units_that_require_etcfs(_):
@@ -130,6 +147,7 @@ def the_command_for_the_tarball_keeps_linked_directories(_):
 if __name__ == "__main__":
     run(lambda: Place(prefix="etcfs-install-"), the_tarball_is_complete, a_user_can_install_into_a_directory,
         the_debian_package_agrees_with_the_rest, the_debian_package_depends_on_all_that_it_calls,
+        the_rpm_requires_all_that_it_calls,
         a_purge_names_the_units_that_require_etcfs, a_reinstallation_starts_the_enabled_units,
         the_command_for_the_tarball_keeps_linked_directories, mounts=False,
         exhaustive=[a_user_can_install_into_a_directory])

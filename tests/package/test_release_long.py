@@ -22,7 +22,7 @@ NOTICES = "share/doc/etcfs/copyright"
 PAGE = Page("docs/install.md")
 # What RHEL 9 provides, apart from the symbol versions that packaging/check-symbols limits.
 RPM_NEEDS = re.compile(r"(lib(c|m|gcc_s|ssl|crypto)\.so|ld-linux|rtld\(|rpmlib\().*|/bin/sh|/usr/bin/umount|attr|"
-                       r"coreutils|e2fsprogs|findutils|grep|sed")
+                       r"coreutils|diffutils|e2fsprogs|findutils|grep|sed")
 START = "etcfs setup && systemctl enable --now etcfsd && echo kept >/etc.d/file"
 
 
