@@ -238,7 +238,7 @@ static void door_closed(struct connection *connection)
 
 const struct connection_protocol control_protocol = {
     .name = "control",
-    .connections_max = 64, /* each may need the memory of several frames */
+    .connections_max = 1024, /* each watcher needs two, so this is well above twice FOLLOWERS_WATCHERS_MAX */
     .input_bytes_max = CONTROL_FRAME_HEAD_BYTES + CONTROL_FRAME_BYTES_MAX,
     .output_bytes_max = 2 * (CONTROL_FRAME_HEAD_BYTES + CONTROL_FRAME_BYTES_MAX),
     .request_ms_max = 60 * 1000,

@@ -197,13 +197,25 @@ static enum err watch_check(struct rpc_call *call, const Etcfs__Control__WatchRe
 	return request->follower != NULL ? rank_check(call, RPC_NEEDS_ROOT) : ERR_OK;
 }
 
+/* A watcher that is refused stays known, so health reports that it is not running. */
+static enum err watch_admit(struct rpc_call *call, const Etcfs__Control__Follower *follower)
+{
+	TRY(followers_report(call->service->followers, follower));
+	if (followers_have_room(call->service->followers, follower->name))
+		return ERR_OK;
+	return rpc_explain(call, ERR_LIMIT,
+	                   "this machine already has %d watchers, which is the limit; let one command watch a parent "
+	                   "directory instead",
+	                   FOLLOWERS_WATCHERS_MAX);
+}
+
 /* A follower is connected before the barrier: it is not stopped while it waits for a quorum. */
 void control_watch(struct rpc_call *call)
 {
 	const Etcfs__Control__WatchRequest *request = (const Etcfs__Control__WatchRequest *)call->request;
 	enum err err = watch_check(call, request);
 	if (err == ERR_OK && request->follower != NULL)
-		err = followers_report(call->service->followers, request->follower);
+		err = watch_admit(call, request->follower);
 	if (err != ERR_OK) {
 		rpc_fail(call, err);
 		return;

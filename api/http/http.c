@@ -343,7 +343,7 @@ static int http_on_leave(struct http *http)
 	if (status == 200 && http->offer.origin[0] != '\0') {
 		http->why = "web pages may not access this path\n";
 		status = 403;
-	} else if (status == 200 && connection_set_count(http->connection->set, next) >= next->connections_max) {
+	} else if (status == 200 && connection_set_count(http->connection->set, next) >= SERVICE_UPGRADED_MAX) {
 		http->why = "too many clients of this kind are connected; try again later\n";
 		status = 503;
 	}

@@ -285,6 +285,14 @@ enum err followers_report(struct followers *followers, const Etcfs__Control__Fol
 	return ERR_OK;
 }
 
+bool followers_have_room(const struct followers *followers, const char *name)
+{
+	size_t watchers = 0;
+	for (struct follower_line *line = LIST_FIRST(&followers->lines); line != NULL; line = LIST_NEXT(line, next))
+		watchers += strcmp(line->name, CONTROL_SYNC_NAME) != 0;
+	return watchers < FOLLOWERS_WATCHERS_MAX || strcmp(name, CONTROL_SYNC_NAME) == 0;
+}
+
 void followers_connect(struct followers *followers, struct follower_line *line)
 {
 	LIST_INSERT_HEAD(&followers->lines, line, next);

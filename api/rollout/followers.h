@@ -19,7 +19,8 @@
 #include "api/control/control.h"
 
 enum {
-	FOLLOWERS_MAX = 128,          /* twice the connections of the control socket */
+	FOLLOWERS_WATCHERS_MAX = 256, /* connected at once, not counting etcfs sync */
+	FOLLOWERS_MAX = 2 * FOLLOWERS_WATCHERS_MAX,
 	FOLLOWER_BYTES_MAX = 2 << 20, /* of a report: 64 paths, each with its held files and the output of a check */
 	FOLLOWER_AWAY_MS = 5000,      /* without a watch, before it counts as stopped */
 };
@@ -40,6 +41,9 @@ enum err followers_metrics(void *followers, struct buffer *buffer) MUST_USE;
 
 /* Replaces the follower's last report. ERR_TOO_LARGE, ERR_LIMIT. */
 enum err followers_report(struct followers *followers, const Etcfs__Control__Follower *report) MUST_USE;
+/* Whether this follower may connect. Watchers must leave room on the control socket for their own reports, for commands
+ * and for etcfs sync, which is never refused. */
+bool followers_have_room(const struct followers *followers, const char *name);
 /* The line is lent until followers_disconnect(). */
 void followers_connect(struct followers *followers, struct follower_line *line);
 void followers_disconnect(struct followers *followers, struct follower_line *line);

@@ -29,7 +29,8 @@ struct rpc_led;
 struct sampler;
 
 /* A GET of this path, with this name in its Upgrade header, changes the protocol of the connection. At most
- * protocol->connections_max connections of the port may have it. */
+ * SERVICE_UPGRADED_MAX connections of the port may have it, because each may need the memory of several frames. */
+enum { SERVICE_UPGRADED_MAX = 64 };
 struct upgrade {
 	const char *path, *name;
 	const struct connection_protocol *protocol;
