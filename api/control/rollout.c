@@ -348,6 +348,18 @@ static void gather_begin(struct rpc_call *call)
 	gather_finish_if_whole(gather);
 }
 
+/* An observer knows no other machine. */
+static void gather_own(struct rpc_call *call)
+{
+	struct replica_status status;
+	replica_status(call->service->replica, &call->arena, &status);
+	struct gather *gather = gather_new(call, ROLLOUT_REPLIES_MS);
+	gather->response = rpc_answer_bare(call);
+	gather->response->machines = arena_zero(&call->arena, 1, sizeof(void *));
+	gather_ask(gather, &(struct replica_member_status){.name = status.name, .self = true, .reads_only = true});
+	gather_finish(gather);
+}
+
 /* An acceptance is passed on, and must stay small. */
 static enum err rollout_check_acceptance(struct rpc_call *call, const Etcfs__Control__RolloutRequest *request)
 {
@@ -394,7 +406,12 @@ void control_rollout(struct rpc_call *call)
 		err = rollout_check_acceptance(call, request);
 	/* This reads the last reports of all paths and asks no follower, so it needs no quorum. */
 	bool only_looks = request->path.len == 0 && request->revision == INT64_MAX;
-	if (err == ERR_OK && (request->dial_back || only_looks))
+	bool is_observer = replica_is_observer(call->service->replica);
+	if (err == ERR_OK && is_observer && !only_looks)
+		err = ERR_READS_ONLY;
+	if (err == ERR_OK && is_observer)
+		gather_own(call);
+	else if (err == ERR_OK && (request->dial_back || only_looks))
 		gather_begin(call);
 	else if (err == ERR_OK)
 		rpc_barrier(call, gather_begin);

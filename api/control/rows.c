@@ -39,7 +39,7 @@ const struct rpc_method control_methods[] = {
     {READ(sync_list, ROOT), LONG, OBSERVER},
     {CHANGE(sync_send, ROOT), LONG},
     {ROW(sync_report, ROOT, .begin = control_sync_report), OBSERVER},
-    {ROW(rollout, ROOT, .begin = control_rollout, .ended = control_rollout_ended)},
+    {ROW(rollout, ROOT, .begin = control_rollout, .ended = control_rollout_ended), OBSERVER},
     {ROW(observers, ROOT, .begin = control_observers, .ended = control_rollout_ended)},
     {ROW(rollout_forget, ROOT, .begin = control_rollout_forget), OBSERVER},
     {READ(plans, ROOT), LONG},

@@ -39,6 +39,11 @@ static bool notice_is_among(const Notify__Notice *notice, Notify__Notice *const 
 	return false;
 }
 
+bool notify_is_observed(const struct observation *seen, const Notify__Notice *notice)
+{
+	return notice_is_among(notice, seen->notices, seen->notice_count);
+}
+
 bool notify_is_routine(const struct observation *seen, const Notify__Notice *notice)
 {
 	return notice_is_among(notice, seen->routine, seen->routine_count);
@@ -176,7 +181,9 @@ static const char *track_news(const Notify__Track *track)
 
 static bool gap_hides(const struct gap *gap, const Notify__Notice *notice)
 {
-	return strcmp(gap->member, notice->member) == 0 &&
+	size_t size = strlen(gap->member);
+	bool is_profile = size != 0 && gap->member[size - 1] == '/';
+	return strncmp(gap->member, notice->member, is_profile ? size : size + 1) == 0 &&
 	       (gap->name == NULL || (strcmp(gap->name, notice->name) == 0 && notice->path[0] == '\0'));
 }
 

@@ -21,8 +21,8 @@ enum {
 
 /* Problems of a member that are not observed at the moment, so they have not cleared either. */
 struct gap {
-	const char *member;
-	const char *name; /* of a finding, which has no path; NULL: all problems */
+	const char *member; /* "PROFILE/" stands for all observers of the profile */
+	const char *name;   /* of a finding, which has no path; NULL: all problems */
 };
 
 struct observation {
@@ -40,6 +40,7 @@ struct observation {
 	bool is_own_claim;
 };
 
+bool notify_is_observed(const struct observation *seen, const Notify__Notice *notice);
 bool notify_is_routine(const struct observation *seen, const Notify__Notice *notice);
 
 struct notify_policy {

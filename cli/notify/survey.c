@@ -8,11 +8,12 @@
 #include "base/clock.h"
 #include "base/proto.h"
 #include "base/visible.h"
+#include "cli/common/observer_list.h"
 #include "client/local/synced.h"
 #include "client/node/client.h"
 #include "sync/policy/cause.h"
 
-enum { SURVEY_TEXT_BYTES_MAX = 700, SURVEY_EDITS_MAX = 10, SURVEY_HOLDS_MAX = 100 };
+enum { SURVEY_TEXT_BYTES_MAX = 700, SURVEY_EDITS_MAX = 10, SURVEY_HOLDS_MAX = 100, SURVEY_OBSERVERS_MAX = 20 };
 
 char *survey_text(struct bytes text, struct arena *arena)
 {
@@ -170,11 +171,16 @@ static void survey_add_followed(struct observation *seen, const char *member, co
 		survey_add_hold(seen, "held_files", member, followed->files[at], arena);
 }
 
-/* No member has reached this revision, so none asks its sync service, which would repeat failed checks and reloads. */
+/* No machine has reached this revision, so none asks its sync service, which would repeat failed checks and reloads. */
+static Etcfs__Control__RolloutRequest survey_request(void)
+{
+	return (Etcfs__Control__RolloutRequest){
+	    .base = PROTO_BASE(etcfs__control__rollout_request), .id = 1, .revision = INT64_MAX};
+}
+
 static bool survey_add_holds(const struct invocation *invocation, struct observation *seen, struct arena *arena)
 {
-	const Etcfs__Control__RolloutRequest request = {
-	    .base = PROTO_BASE(etcfs__control__rollout_request), .id = 1, .revision = INT64_MAX};
+	const Etcfs__Control__RolloutRequest request = survey_request();
 	const Etcfs__Control__RolloutResponse *response;
 	if (client_try(invocation, "rollout", &request.base, arena, &response) != ERR_OK)
 		return false;
@@ -194,13 +200,111 @@ static bool name_is_of_paths(const char *name)
 	       strcmp(name, "reload_failed") == 0;
 }
 
+/* ---- observers ---- */
+
+/* Findings are about a group of observers, which they call PROFILE@ZONE. */
+static bool finding_is_of_group(const Etcfs__Control__Finding *finding, const Etcfs__Control__StatusResponse *status)
+{
+	for (size_t at = 0; at < status->n_members; at++)
+		if (strcmp(status->members[at]->name, finding->member) == 0)
+			return false;
+	return status->observing == NULL && strchr(finding->member, '@') != NULL;
+}
+
+static void survey_add_profile_gap(struct observation *seen, const char *group, struct arena *arena)
+{
+	survey_add_gap(seen, arena_format(arena, "%.*s/", (int)strcspn(group, "@"), group), NULL, arena);
+}
+
+/* The groups whose findings about paths are not explained by other notices. */
+struct vague_groups {
+	const char **names;
+	size_t count;
+	bool are_all;
+};
+
+static bool vague_groups_have(const struct vague_groups *groups, const char *name)
+{
+	for (size_t at = 0; at < groups->count; at++)
+		if (strcmp(groups->names[at], name) == 0)
+			return true;
+	return groups->are_all;
+}
+
+/* Moves the notices that `seen` lacks into it, as far as there is room. Returns whether all of them are there now. */
+static bool survey_merge(struct observation *seen, const struct observation *more, size_t count_max,
+                         struct arena *arena)
+{
+	for (size_t at = 0; at < more->notice_count; at++) {
+		Notify__Notice *notice = more->notices[at];
+		if (notify_is_observed(seen, notice))
+			continue;
+		if (seen->notice_count >= count_max)
+			return false;
+		seen->notices = arena_more(arena, seen->notices, seen->notice_count, sizeof(void *));
+		seen->notices[seen->notice_count++] = notice;
+		if (!notify_is_routine(more, notice))
+			continue;
+		seen->routine = arena_more(arena, seen->routine, seen->routine_count, sizeof(void *));
+		seen->routine[seen->routine_count++] = notice;
+	}
+	return true;
+}
+
+/* Adds the observer's notices under its own name, or else under that of a `group`. Returns whether they explain its
+ * trouble. */
+static bool survey_add_observer(struct observation *seen, const Etcfs__Control__Observer *observer, char *group,
+                                struct arena *arena)
+{
+	struct observation own = {0};
+	const char *place = group != NULL ? arena_format(arena, "observers of %s", observer->profile)
+	                                  : survey_string(control_observer_label(observer, arena), arena);
+	for (size_t at = 0; observer->report != NULL && at < observer->report->n_paths; at++)
+		survey_add_followed(&own, place, observer->report->paths[at], arena);
+	for (size_t at = 0; at < own.notice_count && group != NULL; at++)
+		own.notices[at]->member = group;
+	return own.notice_count != 0 &&
+	       survey_merge(seen, &own, group != NULL ? 2 * SURVEY_HOLDS_MAX : SURVEY_HOLDS_MAX, arena);
+}
+
+/* A whole fleet often holds the same file. That must neither flood the message nor leave no room for another file. So
+ * only the first observers are named, and the others have one notice for each file and group. */
+static struct vague_groups survey_add_observers(const struct invocation *invocation, struct observation *seen,
+                                                struct arena *arena)
+{
+	Etcfs__Control__RolloutRequest rollout = survey_request();
+	const Etcfs__Control__ObserversRequest request = {.base = PROTO_BASE(etcfs__control__observers_request),
+	                                                  .rollout = &rollout};
+	Etcfs__Control__ObserversResponse list;
+	struct vague_groups vague = {0};
+	if (observer_list_fetch(invocation, request, arena, &list) != EXIT_OK || list.partial)
+		return (struct vague_groups){.are_all = true};
+	for (size_t at = 0, named = 0; at < list.n_observers; at++) {
+		const Etcfs__Control__Observer *observer = list.observers[at];
+		char *group = arena_format(arena, "%s@%s", observer->profile, observer->zone);
+		if (!observer->gone && named < SURVEY_OBSERVERS_MAX &&
+		    survey_add_observer(seen, observer, NULL, arena)) {
+			named++;
+			continue;
+		}
+		survey_add_gap(seen, control_observer_label(observer, arena), NULL, arena);
+		if (observer->gone || survey_add_observer(seen, observer, group, arena) ||
+		    vague_groups_have(&vague, group))
+			continue;
+		vague.names = arena_more(arena, vague.names, vague.count, sizeof *vague.names);
+		vague.names[vague.count++] = group;
+	}
+	return vague;
+}
+
+/* ---- all together ---- */
+
 /* Whether other notices say the same, with the paths. A machine without a quorum also falls behind after a while, which
  * is no news. Up to release 0.5.0, so does one that has a hold. A hold that is not reported yet explains nothing. */
-static bool finding_is_replaced(const Etcfs__Control__Finding *finding, const Etcfs__Control__StatusResponse *status,
-                                const struct observation *seen)
+static bool finding_is_replaced(const Etcfs__Control__Finding *finding, const struct observation *seen)
 {
 	bool is_behind = strcmp(finding->name, "sync_behind") == 0;
-	if (!is_behind && (!name_is_of_paths(finding->name) || status->observing != NULL))
+	if (!is_behind && !name_is_of_paths(finding->name))
 		return strcmp(finding->name, "rollout_reverted") == 0 || strcmp(finding->name, "rollout_stopped") == 0;
 	bool is_replaced = is_behind && seen->shared == NULL;
 	for (size_t at = 0; at < seen->notice_count; at++) {
@@ -216,17 +320,29 @@ void survey_add_findings(const struct invocation *invocation, const Etcfs__Contr
                          struct observation *seen, struct arena *arena)
 {
 	const Etcfs__Control__Health *health = status->health;
-	bool has_paths = false;
+	bool asks_members = false, asks_observers = false;
 	for (size_t at = 0; at < status->n_members; at++)
 		if (!status->members[at]->reachable)
 			survey_add_gap(seen, status->members[at]->name, NULL, arena);
-	for (size_t at = 0; at < health->n_findings; at++)
-		has_paths |= name_is_of_paths(health->findings[at]->name);
-	if (has_paths && status->observing == NULL && !survey_add_holds(invocation, seen, arena))
-		seen->shared = NULL;
 	for (size_t at = 0; at < health->n_findings; at++) {
 		const Etcfs__Control__Finding *finding = health->findings[at];
-		if (finding_is_replaced(finding, status, seen)) {
+		bool is_of_group = finding_is_of_group(finding, status);
+		asks_members |= name_is_of_paths(finding->name) && !is_of_group;
+		asks_observers |=
+		    (name_is_of_paths(finding->name) && is_of_group) || strcmp(finding->name, "observers_gone") == 0;
+	}
+	/* On an observer, a daemon older than 0.8.0 refuses this. */
+	if (asks_members && !survey_add_holds(invocation, seen, arena) && status->observing == NULL)
+		seen->shared = NULL;
+	const struct vague_groups vague =
+	    asks_observers ? survey_add_observers(invocation, seen, arena) : (struct vague_groups){0};
+	for (size_t at = 0; at < health->n_findings; at++) {
+		const Etcfs__Control__Finding *finding = health->findings[at];
+		bool is_of_observers = finding_is_of_group(finding, status) && name_is_of_paths(finding->name);
+		if (is_of_observers && vague.are_all)
+			survey_add_profile_gap(seen, finding->member, arena);
+		if (is_of_observers ? !vague_groups_have(&vague, finding->member)
+		                    : finding_is_replaced(finding, seen)) {
 			survey_add_gap(seen, finding->member, finding->name, arena);
 			continue;
 		}

@@ -10,6 +10,6 @@
 char *survey_text(struct bytes text, struct arena *arena);
 void survey_add_down(const char *member, const char *problem, struct observation *seen, struct arena *arena);
 void survey_add_plans(const Etcfs__Control__PlansResponse *plans, struct observation *seen, struct arena *arena);
-/* Asks the members which files and paths are meant. If that fails, it sets seen->shared to NULL. */
+/* Asks the machines which files and paths are meant. If the members cannot be asked, it sets seen->shared to NULL. */
 void survey_add_findings(const struct invocation *invocation, const Etcfs__Control__StatusResponse *status,
                          struct observation *seen, struct arena *arena);

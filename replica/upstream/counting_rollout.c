@@ -8,7 +8,10 @@
 #include "base/random.h"
 #include "store/object/profile.h"
 
-enum { COUNTING_ANSWERS_MS = 20 }; /* answers that come sooner after a batch wait for the next one */
+enum {
+	COUNTING_ANSWERS_MS = 20,    /* answers that come sooner after a batch wait for the next one */
+	COUNTING_LOOK_SLOWDOWN = 20, /* 10,000 observers are then asked every 10 s, which is as often as they report */
+};
 
 /* ---- answers ---- */
 
@@ -131,11 +134,23 @@ static void question_send(struct replica *replica, const struct counting_peers *
 
 /* ---- pages ---- */
 
+#define LISTING_FAILURES (CENSUS_BIT(CENSUS_HELD) | CENSUS_BIT(CENSUS_CHECK_FAILED) | CENSUS_BIT(CENSUS_RELOAD_FAILED))
+
+/* No observer has reached this revision, so each answers with the last reports of its followers, and does not ask them.
+ * etcfs notify repeats this for as long as a hold lasts. So it gets only the observers that have failures or are gone,
+ * and a large fleet is asked much less often than for a rollout. */
+static bool question_only_looks(const struct census_question *question)
+{
+	return question->revision == INT64_MAX;
+}
+
 struct listing {
 	struct census *table;
 	struct bytes forget; /* as in the query */
 	struct poll *poll;   /* NULL: it lists all observers */
 	struct map profiles; /* those that have the path */
+	bool only_looks;     /* see question_only_looks() */
+	bool has_failures;   /* a listed observer has one of LISTING_FAILURES */
 	struct census_page head;
 	struct buffer reports;
 };
@@ -152,8 +167,8 @@ static bool listing_choose(struct listing *listing, struct replica *replica, con
 	struct profile *all = NULL;
 	size_t count = 0;
 	struct kv_view *view = kv_view_open(replica_kv(replica));
-	bool is_known =
-	    kv_view_revision(view) >= rollout->revision && profile_list(view, &arena, &all, &count) == ERR_OK;
+	bool is_known = (listing->only_looks || kv_view_revision(view) >= rollout->revision) &&
+	                profile_list(view, &arena, &all, &count) == ERR_OK;
 	for (size_t at = 0; at < count; at++)
 		if (profile_overlaps(&all[at], rollout->path))
 			map_set(&listing->profiles, listing_hash(listing, all[at].name), listing);
@@ -181,7 +196,8 @@ static bool listing_wants(const struct listing *listing, const struct census_rep
 		return false;
 	if (listing->forget.size != 0)
 		return listing_matches(listing, report);
-	if (report->is_hidden)
+	if (report->is_hidden ||
+	    (listing->only_looks && (report->flags & (LISTING_FAILURES | CENSUS_BIT(CENSUS_GONE))) == 0))
 		return false;
 	return listing->poll == NULL || map_find(&listing->profiles, listing_hash(listing, key->profile)) != NULL;
 }
@@ -201,10 +217,20 @@ static void listing_fill(struct listing *listing, uint64_t after)
 			census_forget(listing->table, &report.key);
 		if (listing->poll != NULL)
 			report.answer = poll_answer(listing->poll, census_hash(listing->table, &report.key));
+		listing->has_failures |= (report.flags & LISTING_FAILURES) != 0;
 		report.key.id = (uint64_t)census_tag(report.key.id) << 32;
 		census_report_encode(&report, &listing->reports);
 		listing->head.next = listing->reports.size >= CENSUS_BATCH_BYTES ? walk.place : 0;
 	}
+}
+
+/* Whether the observers are to be asked again now. */
+static bool listing_take_turn(const struct listing *listing, size_t observers, int64_t now_ms)
+{
+	if (!listing->only_looks)
+		return poll_take_turn(listing->poll, observers, now_ms);
+	return (listing->has_failures || listing->head.next != 0) &&
+	       poll_take_turn(listing->poll, observers * COUNTING_LOOK_SLOWDOWN, now_ms);
 }
 
 void counting_write_page(struct replica *replica, uint64_t asker, const struct census_query *query, struct buffer *page)
@@ -212,7 +238,8 @@ void counting_write_page(struct replica *replica, uint64_t asker, const struct c
 	struct counting *counting = &replica->upstream->counting;
 	const struct counting_peers peers = counting_peers(replica);
 	struct census_question question = query->rollout;
-	struct listing listing = {.table = counting->table, .forget = query->forget};
+	struct listing listing = {
+	    .table = counting->table, .forget = query->forget, .only_looks = question_only_looks(&question)};
 	uint64_t fresh = random_from_system();
 	buffer_init(&listing.reports, CENSUS_BATCH_BYTES_MAX);
 	question.collector = replica->identity.member;
@@ -228,7 +255,7 @@ void counting_write_page(struct replica *replica, uint64_t asker, const struct c
 	listing.head.is_partial = !is_ready || stats.records < peers.records_max;
 	if (is_ready)
 		listing_fill(&listing, query->after);
-	bool asks = listing.poll != NULL && query->after == 0 && poll_take_turn(listing.poll, stats.observers, now_ms);
+	bool asks = listing.poll != NULL && query->after == 0 && listing_take_turn(&listing, stats.observers, now_ms);
 	question.id = asks ? listing.poll->question : 0;
 	counting_unlock(counting);
 

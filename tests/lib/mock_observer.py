@@ -38,6 +38,12 @@ def trouble(text):
     return DONE + b"\x1a" + _sized(text)
 
 
+def holding(*paths):
+    """A MachineReport whose sync service holds these files."""
+    files = (b"\x6a" + _sized(b"\x0a", _sized(path)) for path in paths)
+    return DONE + b"\x12" + _sized(b"\x60", _number(len(paths)), *files)
+
+
 class MockObserver:
     """A machine is a pair of profile and name. Each has the id 1."""
 

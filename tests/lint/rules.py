@@ -51,7 +51,7 @@ PARTS = {
                "replica/replica.h", "store/object/law.h", "store/object/root.h", "fs/fs.h", "api/api.h",
                "store/object/profile.h", "store/backup/backup.h", "mountd/audit/audit.h", "mountd/backups/schedule.h",
                "mountd/copy/copy.h", "mountd/exposed/exposed.h", "mountd/old_mount/old_mount.h",
-               "store/object/owners_walk.h"],
+               "store/object/owners_walk.h", "store/object/sync_attr.h", "store/object/top.h"],
 }
 
 # The folders inside a part, from the ground up. Each is a layer: it may include the layers before it, and the headers

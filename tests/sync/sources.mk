@@ -25,6 +25,8 @@ SYNC_TESTS = \
 	tests/sync/test_users.py \
 	tests/sync/test_verify.py
 SYNC_TESTS_EXHAUSTIVE = \
+	tests/sync/test_many_watchers.py \
+	tests/sync/test_notify_observers.py \
 	tests/sync/test_account_files.py \
 	tests/sync/test_account_revocation.py \
 	tests/sync/test_behind.py \

@@ -13,7 +13,7 @@ from lib.harness import BUILDDIR, children, expect, has_exited, load, save, scal
 from lib.runner import Group, run_groups
 
 SECONDS = 30
-# Each worker records its pid. They are in the shell's process group, in another group, and an orphan in another session.
+# Each worker records its pid. One is in the shell's process group, one in another, and one in another session.
 WORKER = "echo $$ >>pids; exec sleep 600"
 WORKERS = "(setsid sh worker &); timeout 600 sh worker & sh worker; touch continued"
 ON_TERMINAL = "setsid", "--ctty"
