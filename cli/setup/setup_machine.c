@@ -152,14 +152,16 @@ enum err setup_make_directory(const char *path, unsigned mode, struct problem *r
 {
 	AUTO_ARENA struct arena arena = {0};
 	char *part = arena_dup_string(&arena, bytes_of_string(path));
+	/* Services must be able to reach the mount, even if root's umask is 077. */
+	mode_t mask = umask(0);
 	for (char *slash = strchr(part + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
 		*slash = '\0';
 		path_make_directory(part, 0755); /* if this fails, so does the last one */
 		*slash = '/';
 	}
-	if (path_make_directory(path, mode) || errno == EEXIST)
-		return ERR_OK;
-	return problem_set(ret_problem, "cannot create %s: %s", path, path_strerror(errno));
+	bool exists = path_make_directory(path, mode) || errno == EEXIST;
+	umask(mask);
+	return exists ? ERR_OK : problem_set(ret_problem, "cannot create %s: %s", path, path_strerror(errno));
 }
 
 static enum err machine_write_certificates(const char *directory, const struct setup_file *file, struct arena *arena,

@@ -110,8 +110,10 @@ static enum cli_exit import_into_image(struct session *session, struct synced_li
 	if (top < 0 || here < 0 || access(arena_format(session->arena, "%s/etc", root), F_OK) != 0 || chroot(root) != 0)
 		return command_fail(EXIT_FAILED, "--root: cannot open %s/etc: %s", root, strerror(errno));
 	check(chdir("/") == 0);
+	mode_t mask = umask(0); /* With root's umask 077, no service in the image could reach its own data. */
 	if (!session->invocation->dry_run && (mkdir("/var", 0755) == 0 || errno == EEXIST))
 		mkdir("/var/lib", 0755);
+	umask(mask);
 	enum cli_exit status = import_all(session, list);
 	check(fchdir(top) == 0 && chroot(".") == 0 && fchdir(here) == 0);
 	return status;

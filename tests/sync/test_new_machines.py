@@ -83,6 +83,16 @@ def import_checks_the_whole_list_first_and_can_be_repeated(site):
         expect((a.root / "run/image/run/real/etc:app").exists() and tree(a.etc) == before, "only the image has changed")
 
 
+def a_strict_umask_makes_no_system_directory_private(site):
+    with site.machines(1) as (a,):
+        a.sh("mkdir -p /run/image/etc; echo path = /etc/app >/run/list; umask 077\n"
+             "etcfs sync import --root /run/image /run/list\n"
+             "etcfs setup --root /run/image --mount /srv/shared/etc --name n1 n1=192.0.2.1")
+        private = a.sh("cd /run/image; find var var/lib srv srv/shared srv/shared/etc -maxdepth 0 ! -perm 755")
+        expect(private == "", f"these directories are private: {private}")
+        expect(a.sh("find /run/image -name '*.key' -printf '%m\\n' | sort -u") == "600\n", "the keys stay private")
+
+
 def a_setup_file_carries_a_list(site):
     begin = "setup --root /run/n1 --name n1 n1=192.0.2.1"
     with site.machines(1) as (a,):
