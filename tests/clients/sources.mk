@@ -34,6 +34,7 @@ CLIENTS_TESTS_LONG = \
 	tests/clients/test_upgrade_fourth.py \
 	tests/clients/test_upgrade_fifth.py \
 	tests/clients/test_upgrade_sixth.py \
+	tests/clients/test_upgrade_newest.py \
 	tests/clients/test_upgrade_history.py \
 	tests/clients/test_upgrade_learners.py \
 	tests/clients/test_upgrade_many_long.py \
@@ -44,6 +45,7 @@ CLIENTS_TESTS_LONG = \
 	tests/clients/test_upgrade_sync_fourth.py \
 	tests/clients/test_upgrade_sync_fifth.py \
 	tests/clients/test_upgrade_sync_sixth.py \
+	tests/clients/test_upgrade_sync_newest.py \
 	tests/clients/test_upgrade_third.py \
 	tests/clients/test_upgrade_watches.py \
 	tests/clients/test_users_long.py \

@@ -19,7 +19,7 @@ def _install(node, program):
 
 
 def the_mount_outlasts_upgrades_downgrades_and_crashes(cluster):
-    node, old, new = cluster[1], former.programs(former.SIXTH) / "etcfsd", BUILDDIR / "tests/mount/faulty"
+    node, old, new = cluster[1], former.programs(former.NEWEST) / "etcfsd", BUILDDIR / "tests/mount/faulty"
     node.prefix = ["env", "ETCFSD_SUPERVISE=1", f"RUNTIME_DIRECTORY={node.folder}", f"FAULTY_CRASH={node.folder}",
                    *node.prefix]
     _install(node, old)
@@ -43,4 +43,4 @@ def the_mount_outlasts_upgrades_downgrades_and_crashes(cluster):
 
 if __name__ == "__main__":
     run(Cluster(1, starts=False, supervise=True), the_mount_outlasts_upgrades_downgrades_and_crashes,
-        needs=["git", "autoreconf"], prepare=lambda: former.programs(former.SIXTH))
+        needs=["git", "autoreconf"], prepare=lambda: former.programs(former.NEWEST))

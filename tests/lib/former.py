@@ -17,17 +17,21 @@ THIRD = "a10bec3a"  # 0.3.0
 FOURTH = "b7734bbb"  # 0.4.0
 FIFTH = "76505e7d"  # 0.5.0
 SIXTH = "077e243f"  # 0.6.0
+SEVENTH = "084e630d"  # 0.7.0
+NEWEST = SEVENTH  # CI upgrades from this release, and lib/changes.py compares the sources with it.
 # The newest cluster version of each release.
-KNOWS = {FIRST: 5, SECOND: 9, THIRD: 11, FOURTH: 11, FIFTH: 11, SIXTH: 11}
+KNOWS = {FIRST: 5, SECOND: 9, THIRD: 11, FOURTH: 11, FIFTH: 11, SIXTH: 11, SEVENTH: 11}
 COMMITS = {FIRST: "a43422ed0744188861b107369ef8053dec3d7fd5", SECOND: "60e581707db670bd492aa4792feb5dd1357d32ba",
            THIRD: "a10bec3a471e25bfc89b28781762ab1672188549", FOURTH: "b7734bbb55bea89d8877442ee414963b5d4c569a",
-           FIFTH: "76505e7dc008241b6d2052c3d166c633db6c64ef", SIXTH: "077e243fcc914af894416f0b65af5eba77aea2f4"}
+           FIFTH: "76505e7dc008241b6d2052c3d166c633db6c64ef", SIXTH: "077e243fcc914af894416f0b65af5eba77aea2f4",
+           SEVENTH: "084e630dd0d8b43d6408eee2a58df4bbeea1a809"}
 SOURCE = Path(__file__).resolve().parents[2]
 GIT = ["git", "-c", "safe.directory=*", "-C", str(SOURCE)]  # The clone may belong to another user.
 PROGRAMS = ("etcfsd", "etcfs")
 # Only what the two programs need: automake makes generated files for `all` alone.
 RULE = "include Makefile\nprograms: $(BUILT_SOURCES)\n\t$(MAKE) etcfsd etcfs\n"
-BUILD = ["mkdir -p build-aux build", "autoreconf --install", "cd build && ../configure --quiet CFLAGS='-O0 -g0'",
+BUILD = ["mkdir -p build-aux build", "autoreconf --install",
+         "cd build && ../configure --quiet --disable-dependency-tracking CFLAGS='-O0 -g0'",
          f"cd build && make --no-print-directory -j{os.cpu_count()} -f programs.mk programs"]
 
 
