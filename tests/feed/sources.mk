@@ -3,7 +3,7 @@ FEED_MODEL = tests/support/feed_model.c tests/support/feed_model.h
 
 check_PROGRAMS += tests/unit/replica/feed/test_publisher tests/feed/test_sockets tests/sim/feed
 QUICK_TESTS += tests/unit/replica/feed/test_publisher
-EXHAUSTIVE_TESTS += tests/feed/test_sockets tests/sim/feed
+EXHAUSTIVE_TESTS += tests/feed/test_sockets
 tests_unit_replica_feed_test_publisher_SOURCES = tests/unit/replica/feed/test_publisher.c $(FEED_MODEL)
 tests_unit_replica_feed_test_publisher_LDADD = $(REPLICA_FEED_LIBS) $(UNIT_LIBS)
 tests_feed_test_sockets_SOURCES = tests/feed/test_sockets.c $(FEED_MODEL)

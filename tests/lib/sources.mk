@@ -3,6 +3,7 @@ EXTRA_DIST += \
 	tests/lib/__init__.py \
 	tests/lib/accounts.py \
 	tests/lib/certificates.py \
+	tests/lib/changes.py \
 	tests/lib/cluster.py \
 	tests/lib/counted.py \
 	tests/lib/crashes.py \

@@ -239,6 +239,17 @@ class Rules(unittest.TestCase):
                     self.assertEqual(linter(root), [])
                 self.assertEqual(["gone.c" in line for line in tools.stale_exemptions(root)], [True])
 
+    def test_the_analyzer_can_be_limited_to_some_files(self):
+        with self.folder_for_a_tool() as root, mock.patch.dict(os.environ, HEADER_FLAGS="", BUILDDIR=str(root)):
+            (root / "tests/lint").mkdir(parents=True)
+            (root / tools.EXEMPT).touch()
+            shutil.copy(ROOT / ".clang-tidy", root)
+            for name in ("old.c", "new.c"):
+                (root / "tests" / name).write_text("#define TWICE(a) a * 2\nint f(void) { int *p = 0; return *p; }\n")
+            new, old = tools.clang_tidy(root, {"tests/new.c"})
+        found = [("[bugprone-" in said, "[clang-analyzer-" in said) for said in (new, old)]
+        self.assertEqual(found, [(True, True), (True, False)])
+
     def test_a_missing_tool_is_reported(self):
         with mock.patch.dict(os.environ, PATH=""), mock.patch.object(sys, "argv", ["lint"]):
             with contextlib.redirect_stdout(io.StringIO()) as said:

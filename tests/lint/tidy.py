@@ -1,11 +1,23 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Runs clang-tidy. It takes too long for `make check`, so it is not in lint.py. Run `make lint`."""
+"""Runs clang-tidy, with its static analyzer only on the files that have changed since the newest release. It takes too
+long for `make check`, so it is not in lint.py. Run `make lint`."""
 
 import sys
 
+import tools
+from lib.changes import changed_files
 from lint import ROOT
-from tools import clang_tidy, run_checks
+
+
+def clang_tidy(root):
+    changed = changed_files(root)
+    if changed is not None:
+        names = tools.checked_files(root, ".c", ".h")
+        print(f"NOTE the analyzer checks the {len(changed.intersection(names))} of {len(names)} files that have changed "
+              "since the newest release; make check-long analyzes all")
+    return tools.clang_tidy(root, changed)
+
 
 if __name__ == "__main__":
-    sys.exit(run_checks(ROOT, clang_tidy))
+    sys.exit(tools.run_checks(ROOT, clang_tidy))

@@ -99,14 +99,16 @@ def yamllint(root):
     return complaints_of(root, program, "--strict", "--format=parsable", "-d", config, *names) if names else []
 
 
-def clang_tidy(root):
-    """A header is checked as a file of its own, because all files that include it may be exempt."""
+def clang_tidy(root, analyzed=None):
+    """A header is checked as a file of its own, because all files that include it may be exempt. The static analyzer
+    takes nine tenths of the time, so `analyzed` can limit it to some files. All other checks run on every file."""
     program = find_clang("clang-tidy")
     flags = ["-x", "c", *shlex.split(compiler_flags()), "-w"]  # warnings are the job of the build
 
     def check(name):
+        checks = [] if analyzed is None or name in analyzed else ["--checks=-clang-analyzer-*"]
         # The flags have paths from the build directory.
-        return complaints_of(os.environ["BUILDDIR"], program, "--quiet", root / name, "--", *flags,
+        return complaints_of(os.environ["BUILDDIR"], program, "--quiet", *checks, root / name, "--", *flags,
                              GLIBC_TUNABLES=_TIDY_MALLOC)
 
     return side_by_side(check, checked_files(root, ".c", ".h"))

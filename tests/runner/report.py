@@ -2,7 +2,8 @@
 """Reads the cases of a test from its output, and reports on a whole run.
 
 A script prints `ok   NAME`, `FAIL NAME` or `SKIP NAME: why` for each case. A C program prints cmocka's lines, and
-`skipped: why` inside a case that it skips. A test that prints none of these is one case.
+`skipped: why` inside a case that it skips. A test that prints none of these is one case. A test that leaves out
+some of its work on purpose prints `NOTE what and why`, and the report repeats that line.
 """
 
 import re
@@ -37,6 +38,7 @@ class Result:
     seconds: float
     cpu_seconds: float
     cases: list
+    notes: list
 
     @property
     def verdict(self):
@@ -61,6 +63,10 @@ def read_cases(output, status):
         ending = f"signal {-status}" if status < 0 else f"exit status {status}"
         cases.append(_case(verdict, running or ending, lines))
     return cases
+
+
+def read_notes(output):
+    return re.findall(r"(?m)^NOTE (.*)", output)
 
 
 def _case(verdict, name, lines):
@@ -98,12 +104,13 @@ def skipped_names(results):
 
 
 def summary(results):
-    """The lines that end a run: the slowest tests, the skipped cases, the failed ones, and the count."""
+    """The lines that end a run: the slowest tests, the notes, the skipped cases, the failed ones, and the count."""
     if len(results) > SLOWEST_COUNT:
         yield "\nThe slowest tests:"
         for result in sorted(results, key=lambda result: -result.seconds)[:SLOWEST_COUNT]:
             yield f"{result.seconds:7.1f} s  {result.test} ({result.cpu_seconds:.1f} s of CPU)"
     yield ""
+    yield from (f"NOTE {result.test}: {note}" for result in results for note in result.notes)
     yield from _skipped(results)
     for result in results:
         failed = [case for case in result.cases if case.verdict == "FAIL"]

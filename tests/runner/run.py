@@ -18,7 +18,7 @@ import sys
 import time
 from pathlib import Path
 
-from report import Result, count, read_cases, skipped_names, summary
+from report import Result, count, read_cases, read_notes, skipped_names, summary
 
 JOBS_MAX = 16  # more tests would use up the inotify instances of a user, 128 by default
 INTERPRETERS = {".py": [sys.executable], ".sh": ["/bin/sh"]}
@@ -90,7 +90,8 @@ class Run:
         process, test, log, began = self.running.pop(pid)
         process.returncode = os.waitstatus_to_exitcode(status)
         cases = read_cases(log.read_text(errors="replace"), process.returncode)
-        result = Result(test, log, time.monotonic() - began, usage.ru_utime + usage.ru_stime, cases)
+        result = Result(test, log, time.monotonic() - began, usage.ru_utime + usage.ru_stime, cases,
+                        read_notes(log.read_text(errors="replace")))
         self.results.append(result)
         print(f"{result.verdict}: {test} ({result.seconds:.1f} s, {result.cpu_seconds:.1f} s of CPU)", flush=True)
         with open("durations.tsv", "a", encoding="utf-8") as file:

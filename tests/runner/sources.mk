@@ -1,8 +1,8 @@
 # Runs the tiers. This file comes after all that add tests.
 EXTRA_DIST += tests/runner/needs.py tests/runner/repeat.py tests/runner/report.py tests/runner/run.py
-EXTRA_DIST += tests/runner/test_run.py
+EXTRA_DIST += tests/runner/test_changes.py tests/runner/test_run.py
 EXTRA_DIST += tests/runner/shards.txt tests/runner/test_shards.py
-QUICK_TESTS += tests/runner/test_run.py tests/runner/test_shards.py
+QUICK_TESTS += tests/runner/test_changes.py tests/runner/test_run.py tests/runner/test_shards.py
 RUNNER_TESTS = tests/runner/test_install.py tests/runner/test_without_root.py
 EXTRA_DIST += $(RUNNER_TESTS) tests/runner/install.sh tests/runner/no_services.sh
 EXHAUSTIVE_TESTS += $(RUNNER_TESTS)
@@ -14,7 +14,7 @@ if SANITIZE
 TESTS += $(EXHAUSTIVE_TESTS)
 endif
 # The longest tests of their tier start first.
-FIRST_TESTS = lint.py sim sim-quick.sh stack-short.sh test_accept.py test_access.py test_accidents.py \
+FIRST_TESTS = lint.py sim sim-quick.sh test_seeds.py test_accept.py test_access.py test_accidents.py \
 	test_available.py test_behind.py test_checks.py test_cluster.py test_cluster_findings.py test_conformance.py \
 	test_crash.py test_demo.py test_events.py test_files.py test_full_disk.py test_kubeadm.py \
 	test_local_restore.py test_mend test_metrics.py test_mirror test_netns.py test_no_quorum.py test_notify.py \

@@ -64,6 +64,11 @@ def a_skip_is_named_and_fails_in_ci(folder):
     same(ran(folder, scripts, CI="true")[0], 1)
 
 
+def work_that_is_left_out_on_purpose_is_named_and_passes_in_ci(folder):
+    status, lines = ran(folder, {"a": "echo 'NOTE few seeds'; echo 'ok   one'"}, CI="true")
+    same((status, lines[-2:]), (0, ["NOTE a.sh: few seeds", "1 passed, 0 failed, 0 skipped"]))
+
+
 def only_the_expected_skips_pass_in_ci(folder):
     scripts = {"a": "echo 'SKIP one: no fish'; echo 'SKIP two: no fish'"}
     same(ran(folder, scripts, CI="true", EXPECTED_SKIPS="a.sh:one a.sh:two b.sh:absent")[0], 0)
@@ -178,4 +183,5 @@ if __name__ == "__main__":
         tests_run_side_by_side_after_those_that_run_alone, an_interrupted_run_ends_its_tests,
         the_two_tiers_together_run_each_case_once, the_exhaustive_cases_of_a_quick_test_wait_for_those_that_run_alone,
         only_the_programs_that_a_test_names_are_built, only_the_expected_skips_pass_in_ci,
+        work_that_is_left_out_on_purpose_is_named_and_passes_in_ci,
         the_durations_of_all_runs_are_kept, the_exhaustive_part_of_a_slow_test_starts_first, mounts=False)

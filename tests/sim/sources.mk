@@ -1,3 +1,8 @@
+# The fixed seeds of all simulators but that of sync, which takes only seconds.
+EXTRA_DIST += tests/sim/test_seeds.py tests/sim/test_seeds_long.py
+EXHAUSTIVE_TESTS += tests/sim/test_seeds.py
+LONG_TESTS += tests/sim/test_seeds_long.py
+
 # The simulator.
 SIM_SOURCES = \
 	tests/sim/checker.c tests/sim/checker.h \
@@ -22,7 +27,6 @@ check_PROGRAMS += tests/sim/sim
 tests_sim_sim_SOURCES = tests/sim/sim.c $(SIM_SOURCES)
 tests_sim_sim_LDFLAGS = $(SIM_LINK)
 tests_sim_sim_LDADD = libraft.a libbase.a
-EXHAUSTIVE_TESTS += tests/sim/sim
 
 # The same core with planted faults, each of which the simulator must find.
 EXTRA_LIBRARIES = libraft-bugs.a
@@ -80,9 +84,8 @@ tests_sim_stack_LDFLAGS = $(STACK_LINK)
 tests_sim_stack_LDADD = libchecker.a tests/unit/store/raftlog/libmemorydisk.a \
 	$(REPLICA_ALL) $(BACKUP_LIBS) libraft.a $(STORE_LIBS) libtls.a libbase.a $(STACK_LIBS)
 LONG_TESTS += tests/sim/stack
-EXTRA_DIST += tests/sim/sim-quick.sh tests/sim/stack-short.sh
+EXTRA_DIST += tests/sim/sim-quick.sh
 QUICK_TESTS += tests/sim/sim-quick.sh
-EXHAUSTIVE_TESTS += tests/sim/stack-short.sh
 
 # The same with planted faults outside the core, each of which must be found.
 EXTRA_LIBRARIES += libreplica-bugs.a libstore-bugs.a libstore-raftlog-bugs.a
@@ -132,6 +135,3 @@ check_PROGRAMS += tests/sim/stages
 tests_sim_stages_SOURCES = tests/sim/stages.c api/rollout/stages.c
 tests_sim_stages_CPPFLAGS = $(AM_CPPFLAGS) -DPLANT_BUGS
 tests_sim_stages_LDADD = $(CONTROL_LIBS)
-EXHAUSTIVE_TESTS += tests/sim/stages
-EXTRA_DIST += tests/sim/stages-many.sh
-EXHAUSTIVE_TESTS += tests/sim/stages-many.sh

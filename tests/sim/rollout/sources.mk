@@ -8,6 +8,5 @@ tests_sim_rollout_sim_SOURCES = $(SYNC_SIM_SOURCES) api/rollout/stages.c \
 tests_sim_rollout_sim_CPPFLAGS = $(AM_CPPFLAGS) -DPLANT_BUGS
 tests_sim_rollout_sim_LDFLAGS = $(SYNC_SIM_LINK)
 tests_sim_rollout_sim_LDADD = $(CLI_LIBS)
-EXHAUSTIVE_TESTS += tests/sim/rollout/sim tests/sim/rollout/bugs.sh
-EXTRA_DIST += tests/sim/rollout/bugs.sh tests/sim/rollout/fleet.sh
+EXTRA_DIST += tests/sim/rollout/fleet.sh
 LONG_TESTS += tests/sim/rollout/fleet.sh
