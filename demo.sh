@@ -109,30 +109,32 @@ heading() {
 
 # ---- the cluster ----
 
+# Needs only /proc. A connection in TIME_WAIT (06) does not keep a node from listening.
+is_port_free() {
+	cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | awk -v port="$(printf ':%04X' "$1")" \
+		'$4 != "06" && substr($2, length($2) - 4) == port {exit 1}'
+}
+
 client_port() {
-	case $1 in n1) echo 2379 ;; n2) echo 22379 ;; n3) echo 32379 ;; esac
+	case $1 in n1) port=2379 ;; n2) port=22379 ;; n3) port=32379 ;; esac
+	echo $((port + port_shift))
 }
 
 peer_port() {
 	echo $(($(client_port "$1") + 1))
 }
 
-# Prints the process that listens on a TCP port, as "NAME (pid N)". Needs only /proc.
-port_owner() {
-	inode=$(cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | awk -v port="$(printf ':%04X' "$1")" \
-		'$4 == "0A" && substr($2, length($2) - 4) == port {print $10; exit}')
-	[ -n "$inode" ] || return 0
-	pid=$(find /proc/[0-9]*/fd -lname "socket:\[$inode\]" 2>/dev/null | cut -d/ -f3 | head -n 1)
-	if [ -n "$pid" ]; then echo "$(cat "/proc/$pid/comm") (pid $pid)"; else echo "another process"; fi
+are_ports_free() {
+	for node in $nodes; do
+		is_port_free "$(client_port "$node")" && is_port_free "$(peer_port "$node")" || return
+	done
 }
 
-check_ports() {
-	for node in $nodes; do
-		for port in $(client_port "$node") $(peer_port "$node"); do
-			owner=$(port_owner "$port")
-			[ -z "$owner" ] || fail "port $port on 127.0.0.1 is in use by $owner: stop it, and try again"
-		done
-	done
+# etcdctl finds n1 at etcd's own port, unless this machine already runs etcd or etcfs there.
+choose_ports() {
+	port_shift=0
+	until are_ports_free; do port_shift=$((port_shift + 10)); done
+	[ $port_shift = 0 ] || say "The usual ports are in use, so n1 serves etcd's API at 127.0.0.1:$(client_port n1)."
 }
 
 start_node() {
@@ -345,7 +347,7 @@ keep_running() {
 	say "The nodes keep running until you press Ctrl-C. To use them, run this in another terminal:"
 	say ""
 	[ -z "${DEMO_IS_IN_NAMESPACE:-}" ] || say "    nsenter --target $$ --user --mount --preserve-credentials"
-	say "    cd $demo_dir && PATH=$build_dir:\$PATH"
+	say "    cd \"$demo_dir\" && PATH=\"$build_dir:\$PATH\""
 	wait
 }
 
@@ -360,10 +362,16 @@ fi
 build_dir=$(cd "$1" && pwd)
 PATH=$build_dir:$PATH:/usr/sbin:/sbin
 umask 022
-check_ports
+# These variables would direct the demo's commands to a real cluster, or configure its daemons.
+for name in $(env | sed -n 's/^\(ETCFS_[A-Za-z0-9_]*\)=.*/\1/p'); do unset "$name"; done
+[ ! -r "$demo_dir" ] || flock --nonblock "$demo_dir" true ||
+	fail "another demo is running in $demo_dir: stop it, or set TMPDIR to another directory"
+choose_ports
 remove_directory || fail "$demo_dir is left from another user's demo: remove it, or set TMPDIR to another directory"
 mkdir "$demo_dir"
 cd "$demo_dir"
+exec 9<.
+flock 9 # The nodes inherit the lock, so it lasts as long as any of them runs.
 trap clean_up EXIT
 trap 'exit 130' INT TERM HUP
 

@@ -22,6 +22,13 @@ USER = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "--pdeath
 # This limit belongs to the new user namespace, and not to the machine.
 CONTAINER = ["unshare", "--map-root-user", "sh", "-ec",
              'echo 0 >/proc/sys/user/max_user_namespaces; exec setpriv --bounding-set=-sys_admin "$@"', "sh"]
+# Another program listens at etcd's port, and the user's variables name a real cluster.
+IN_USE = ["env", "ETCFS_ENDPOINT=http://127.0.0.1:2379", "ETCFS_NAME=real", "http_proxy=http://127.0.0.1:9", "python3",
+          "-c", """import os, socket, sys
+server = socket.create_server(("127.0.0.1", 2379))
+server.set_inheritable(True)
+os.umask(0o077)
+os.execv(sys.argv[1], sys.argv[1:])"""]
 MOUNT, KEYS, SYNC, FAILOVER = "inotify events", "etcfs watch printed", "a typo does not", "The leader is killed"
 CRASH, OUTAGE = "The same inotifywait received", "Read-only file system"
 
@@ -33,7 +40,7 @@ class Demo(tempfile.TemporaryDirectory):
         self.top = Path(super().__enter__())
         self.top.chmod(0o755)
         for path in (TOP / "demo.sh", BUILDDIR / "etcfsd", BUILDDIR / "etcfs"):
-            shutil.copy(path, self.top)
+            Path(shutil.copy(path, self.top)).chmod(0o755)
         return self
 
     def start(self, devices, prefix, *arguments):
@@ -60,9 +67,9 @@ class Demo(tempfile.TemporaryDirectory):
         expect(shown == parts and said.endswith("The demo is done.\n"), said)
 
 
-def root_sees_everything(demo):
+def root_sees_everything_even_beside_a_running_etcd(demo):
     expect(demo.output("fuse", [], "--probe") == "", "nothing is left out")
-    demo.expect_parts("fuse", [], MOUNT, CRASH, OUTAGE, SYNC, FAILOVER)
+    demo.expect_parts("fuse", IN_USE, MOUNT, CRASH, OUTAGE, SYNC, FAILOVER)
 
 
 def an_ordinary_user_sees_everything_and_can_join_in(demo):
@@ -72,6 +79,8 @@ def an_ordinary_user_sees_everything_and_can_join_in(demo):
         until(lambda: "PATH=" in load(place / "output") or process.poll() is not None, 120, "the demo has ended")
         said = load(place / "output")
         expect(all(part in said for part in (MOUNT, CRASH, OUTAGE, SYNC, FAILOVER, "keep running")), said)
+        second = sh(f"TMPDIR={place} unshare --net {demo.top}/demo.sh {demo.top} --once", status=1)
+        expect("another demo is running" in second, second)
         enter, prepare = (line.strip() for line in said.splitlines()[-2:])
         typed = f"{prepare} && cat n2/mnt/before && etcfs --data-dir n1/data get /before"
         expect(sh(f"{' '.join(USER)} {enter} sh -c '{typed}'").count("saved before the crash") == 2, "it can be used")
@@ -91,7 +100,7 @@ def a_container_is_told_what_it_lacks_and_sees_the_keys(demo):
 
 
 if __name__ == "__main__":
-    run_groups(Group(lambda: Demo(prefix="etcfs-demo-test."), root_sees_everything,
+    run_groups(Group(lambda: Demo(prefix="etcfs-demo-test."), root_sees_everything_even_beside_a_running_etcd,
                      an_ordinary_user_sees_everything_and_can_join_in,
                      a_container_is_told_what_it_lacks_and_sees_the_keys), needs=["inotifywait", "ip"],
                exhaustive=[an_ordinary_user_sees_everything_and_can_join_in])
