@@ -60,7 +60,8 @@ def nginx_follows_the_files_of_another_machine(site):
     expect_served(site, "by-the-include")
     said = site[2].run("echo typo >/root/bad && etcfs apply /root/bad --to /sites/bad.conf", 1)
     expect("bad.conf" in said and "nothing was changed" in said, f"a command runs the check first: {said}")
-    site[2].run("echo typo >/etc.d/sites/bad.conf")
+    # On a fast machine, the typo would be one edit with the mkdir above. A second save of a file always begins an edit.
+    site[2].run("echo '# fine' >/etc.d/sites/bad.conf && echo typo >/etc.d/sites/bad.conf")
     for command in ("etcfs rollout /sites", "etcfs health"):
         for text in ("bad.conf", "etcfs undo /sites"):
             wait_for(site[1], command, text)
