@@ -22,7 +22,7 @@ AM_TESTS_ENVIRONMENT = \
 	srcdir='$(srcdir)'; SRCDIR='$(abs_top_srcdir)'; BUILDDIR='$(abs_top_builddir)'; CC='$(CC)'; \
 	HEADER_FLAGS='$(DEFS) $(AM_CPPFLAGS) $(CPPFLAGS) $(AM_CFLAGS) -U_FORTIFY_SOURCE'; \
 	HARDEN_FLAGS='$(HARDEN_CPPFLAGS) $(HARDEN_CFLAGS) $(HARDEN_LDFLAGS)'; \
-	TSAN_OPTIONS='suppressions=$(abs_top_srcdir)/tests/support/tsan.supp'; PYTHONDONTWRITEBYTECODE=1; \
+	TSAN_OPTIONS='suppressions="$(abs_top_srcdir)/tests/support/tsan.supp"'; PYTHONDONTWRITEBYTECODE=1; \
 	PYTHONPATH='$(abs_top_srcdir)/tests'; \
 	export srcdir SRCDIR BUILDDIR CC HEADER_FLAGS HARDEN_FLAGS TSAN_OPTIONS PYTHONDONTWRITEBYTECODE PYTHONPATH;
 

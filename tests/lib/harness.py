@@ -139,6 +139,12 @@ def enter_namespace(*options):
         os.execvp("unshare", ["unshare", *options, sys.executable, *sys.orig_argv[1:]])
 
 
+def shifted_clocks(seconds):
+    """Options for unshare that move the clocks since the boot. The kernel's offsets replace those that we may have."""
+    rows = map(str.split, load("/proc/self/timens_offsets").splitlines())
+    return ["--time", *(f"--{clock}={int(offset) + seconds}" for clock, offset, _ in rows)]
+
+
 def hide_other_processes():
     """For `prepare` of the runner."""
     enter_namespace("--pid", "--fork", "--kill-child", "--mount-proc")

@@ -4,8 +4,10 @@
 machines."""
 
 import itertools
+import time
 
 import recipes
+from lib.harness import enter_namespace, shifted_clocks
 from lib.runner import after, run
 from machines import Site
 from manual import expect_all_run
@@ -64,7 +66,12 @@ def every_block_was_run(_):
         "  [Service]": "needs systemd: test_packages_long.py"})
 
 
+def _boot_now():
+    """People try the tutorial on new virtual machines, and sync is more careful during the ten minutes after a boot."""
+    enter_namespace(*shifted_clocks(-int(time.monotonic())), "--fork", "--kill-child")
+
+
 if __name__ == "__main__":
-    run(Site(), *CASES, every_block_was_run,
+    run(Site(), *CASES, every_block_was_run, prepare=_boot_now,
         needs=["ip", "unshare", "nsenter", "setpriv", "curl", "nginx", "sshd", "ssh", "visudo", "inotifywait",
                "/usr/bin/python3"])

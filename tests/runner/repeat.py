@@ -21,7 +21,8 @@ def changed_files(source, since):
     """Uncommitted and untracked files count, too."""
     names = set()
     for words in (["diff", "--name-only", "--relative", since, "--"], ["ls-files", "--others", "--exclude-standard"]):
-        done = subprocess.run(["git", "-C", source, *words], text=True, stdout=subprocess.PIPE, check=False)
+        done = subprocess.run(["git", "-c", "safe.directory=*", "-C", source, *words], text=True,
+                              stdout=subprocess.PIPE, check=False)
         if done.returncode:
             sys.exit(f"cannot list the changes since {since}: set SINCE to a commit of this repository")
         names.update(done.stdout.splitlines())

@@ -5,7 +5,8 @@
 automake's own runner cannot do this: it needs -j, runs no test alone, and counts programs instead of cases.
 
 In the environment, TEST_JOBS sets how many tests run at a time. If CI is set, a skipped case fails the run, unless
-EXPECTED_SKIPS names it as TEST:CASE. The duration of each test is appended to durations.tsv.
+EXPECTED_SKIPS names it as TEST:CASE. The duration of each test is appended to durations.tsv. host.py decides what a
+test inherits from this machine.
 """
 
 import argparse
@@ -18,6 +19,7 @@ import sys
 import time
 from pathlib import Path
 
+from host import Unsuitable, settled
 from report import Result, count, read_cases, read_notes, skipped_names, summary
 
 JOBS_MAX = 16  # more tests would use up the inotify instances of a user, 128 by default
@@ -31,10 +33,10 @@ def has_exhaustive_cases(source, test):
 
 
 class Run:
-    def __init__(self, source, tests, tiers):
+    def __init__(self, host, tests, tiers, downloading):
         """tiers: for each test that runs only in part, which part: "check" or "exhaustive"."""
-        self.source, self.waiting, self.running, self.results = source, list(tests), {}, []
-        self.tiers = tiers
+        self.host, self.waiting, self.running, self.results = host, list(tests), {}, []
+        self.tiers, self.downloading = tiers, downloading
         self.is_stopped, self._signalled = False, set()
         # Python runs a handler only between bytecodes, so a blocking wait4() would miss a signal that arrives just
         # before it. We block on this pipe instead, to which each signal writes a byte.
@@ -42,6 +44,19 @@ class Run:
         os.set_blocking(writer, False)
         signal.set_wakeup_fd(writer, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda *_: None)
+
+    def all(self, per_core, alone, quick):
+        cores = len(os.sched_getaffinity(0))
+        jobs = max(int(os.environ.get("TEST_JOBS") or min(per_core * cores, JOBS_MAX)), 1)
+        alone_jobs = min(jobs, cores)
+        for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
+            signal.signal(number, self.stop)
+        tests = set(self.waiting)
+        if alone & tests:
+            # The exhaustive cases of a quick test keep a processor busy, so they must not run next to these tests.
+            light = {test for test in quick if self.tiers.get(test) != "exhaustive"}
+            self.through((alone, alone_jobs), (light, min(jobs - alone_jobs, cores)))
+        self.through((tests, jobs))
 
     def through(self, *lanes):
         """A lane is a set of tests, and how many of them may run at a time. Returns when those of the first lane have
@@ -70,15 +85,16 @@ class Run:
         self.waiting.remove(test)
         path = Path(test)
         interpreter = INTERPRETERS.get(path.suffix)
-        command = [*interpreter, self.source / path] if interpreter else [os.path.join(".", test)]
-        log = path.with_suffix(".log").absolute()
+        command = [*interpreter, self.host.source / path] if interpreter else [os.path.join(".", test)]
+        log = path.with_suffix(".log")
         log.parent.mkdir(parents=True, exist_ok=True)
         log.unlink(missing_ok=True)
+        environment = self.host.environment_for_downloads if test in self.downloading else self.host.environment
         began = time.monotonic()
         with open(log, "ab") as file:
             # In a process group of its own, the test gets no Ctrl-C, which would interrupt its cleanup after stop().
             process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=file, stderr=file, process_group=0,
-                                       env={**os.environ, "TEST_TIER": self.tiers.get(test, "")})
+                                       cwd=self.host.build, env={**environment, "TEST_TIER": self.tiers.get(test, "")})
         self.running[process.pid] = process, test, log, began
         if self.is_stopped:  # during this start
             self.stop()
@@ -89,9 +105,9 @@ class Run:
         pid, status, usage = ended
         process, test, log, began = self.running.pop(pid)
         process.returncode = os.waitstatus_to_exitcode(status)
-        cases = read_cases(log.read_text(errors="replace"), process.returncode)
-        result = Result(test, log, time.monotonic() - began, usage.ru_utime + usage.ru_stime, cases,
-                        read_notes(log.read_text(errors="replace")))
+        output = log.read_text(errors="replace")
+        result = Result(test, log.absolute(), time.monotonic() - began, usage.ru_utime + usage.ru_stime,
+                        read_cases(output, process.returncode), read_notes(output))
         self.results.append(result)
         print(f"{result.verdict}: {test} ({result.seconds:.1f} s, {result.cpu_seconds:.1f} s of CPU)", flush=True)
         with open("durations.tsv", "a", encoding="utf-8") as file:
@@ -106,6 +122,7 @@ def main():
     parser.add_argument("--alone", type=str.split, default=[], help="tests that run first, one for each processor")
     parser.add_argument("--quick", type=str.split, default=[], help="light tests that may run next to those")
     parser.add_argument("--first", type=str.split, default=[], help="file names of the tests that should start early")
+    parser.add_argument("--downloading", type=str.split, default=[], help="tests that may need the host's proxy")
     parser.add_argument("--without-exhaustive", action="store_true", help="leave out the exhaustive cases of the tests")
     parser.add_argument("--exhaustive-of", type=str.split, default=[], help="also run these tests' exhaustive cases")
     parser.add_argument("tests", nargs="*")
@@ -116,17 +133,12 @@ def main():
     tests = sorted(dict.fromkeys([*options.tests, *tiers]), key=lambda test: Path(test).name not in options.first)
     if not tests:
         return 0
-    cores = len(os.sched_getaffinity(0))
-    jobs = max(int(os.environ.get("TEST_JOBS") or min(options.per_core * cores, JOBS_MAX)), 1)
-    alone_jobs = min(jobs, cores)
-    run = Run(options.source, tests, tiers)
-    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, run.stop)
-    if set(options.alone) & set(tests):
-        # The exhaustive cases of a quick test keep a processor busy, so they must not run next to those that need it.
-        light = {test for test in options.quick if tiers.get(test) != "exhaustive"}
-        run.through((set(options.alone), alone_jobs), (light, min(jobs - alone_jobs, cores)))
-    run.through((set(tests), jobs))
+    try:
+        with settled(options.source) as host:
+            run = Run(host, tests, tiers, options.downloading)
+            run.all(options.per_core, set(options.alone), options.quick)
+    except Unsuitable as why:
+        return str(why)
     if run.is_stopped:
         return "interrupted"
     expected = os.environ.get("EXPECTED_SKIPS", "").split()

@@ -1,9 +1,9 @@
 # Runs the tiers. This file comes after all that add tests.
 EXTRA_DIST += tests/runner/needs.py tests/runner/repeat.py tests/runner/report.py tests/runner/run.py
-EXTRA_DIST += tests/runner/test_changes.py tests/runner/test_run.py
+EXTRA_DIST += tests/runner/host.py tests/runner/test_changes.py tests/runner/test_run.py
 EXTRA_DIST += tests/runner/shards.txt tests/runner/test_shards.py
 QUICK_TESTS += tests/runner/test_changes.py tests/runner/test_run.py tests/runner/test_shards.py
-RUNNER_TESTS = tests/runner/test_install.py tests/runner/test_without_root.py
+RUNNER_TESTS = tests/runner/test_host.py tests/runner/test_install.py tests/runner/test_without_root.py
 EXTRA_DIST += $(RUNNER_TESTS) tests/runner/install.sh tests/runner/no_services.sh
 EXHAUSTIVE_TESTS += $(RUNNER_TESTS)
 CLEANFILES += durations.tsv
@@ -25,7 +25,8 @@ FIRST_TESTS = lint.py sim sim-quick.sh test_seeds.py test_accept.py test_access.
 # Most tests wait most of the time.
 TESTS_PER_CORE = 4
 RUNNER = $(PYTHON) $(srcdir)/tests/runner/run.py --source $(srcdir) --per-core $(TESTS_PER_CORE) \
-	--alone '$(ALONE_TESTS) $(EXHAUSTIVE_ALONE_TESTS)' --quick '$(QUICK_TESTS)' --first '$(FIRST_TESTS)'
+	--alone '$(ALONE_TESTS) $(EXHAUSTIVE_ALONE_TESTS)' --quick '$(QUICK_TESTS)' --first '$(FIRST_TESTS)' \
+	--downloading '$(LONG_TESTS)'
 RUN_TESTS = $(AM_TESTS_ENVIRONMENT) $(RUNNER)
 # A test that is named on the command line runs all its cases, and so does every test with sanitizers.
 if !SANITIZE
@@ -81,10 +82,13 @@ check-long: test-programs
 	@TEST_PART='$(if $(SHARD),$(strip $(call shard_column,4)))' $(MAKE) $(AM_MAKEFLAGS) check $(LONG_TIER) \
 		TESTS_PER_CORE=1
 
+# For a build directory inside this one. automake refuses a path with a space, so a relative path stays relative.
+NESTED_CONFIGURE = $(if $(filter /%,$(srcdir)),,../)$(srcdir)/configure --quiet
+
 # With sanitizers, gcc gives false warnings. -Og and -g1 save compile time; the reports still have line numbers.
 sanitize-build:
 	$(MKDIR_P) sanitize
-	test -f sanitize/Makefile || (cd sanitize && $(abs_top_srcdir)/configure --quiet CC='$(CC)' CFLAGS='-Og -g1' \
+	test -f sanitize/Makefile || (cd sanitize && $(NESTED_CONFIGURE) CC='$(CC)' CFLAGS='-Og -g1' \
 		--enable-sanitize=address,undefined --disable-werror)
 
 CHECK_SANITIZED = ETCFS_TEST_SLOW=$${ETCFS_TEST_SLOW:-4} $(MAKE) -C sanitize $(AM_MAKEFLAGS) check TESTS_PER_CORE=2
@@ -111,7 +115,7 @@ coverage:
 		{ echo "$$tool is missing: apt install clang libclang-rt-dev llvm lcov acl" >&2; exit 1; }; done
 	$(MKDIR_P) coverage/profiles
 	test -f coverage/Makefile || (cd coverage && \
-		$(abs_top_srcdir)/configure --quiet CC=clang CFLAGS='$(COVERAGE_CFLAGS)' --disable-werror)
+		$(NESTED_CONFIGURE) CC=clang CFLAGS='$(COVERAGE_CFLAGS)' --disable-werror)
 	rm -f coverage/profiles/* && chmod 777 coverage/profiles && setfacl -d -m o::rw coverage/profiles
 	-@ETCFS_TEST_SLOW=$${ETCFS_TEST_SLOW:-4} $(MAKE) -C coverage $(AM_MAKEFLAGS) check TESTS='$(COVERAGE_TESTS)' \
 		TESTS_PER_CORE=2

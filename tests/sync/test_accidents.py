@@ -9,7 +9,7 @@ import subprocess
 import sys
 import time
 
-from lib.harness import Skip, enter_namespace, expect, save, scaled, sh, until
+from lib.harness import Skip, enter_namespace, expect, save, scaled, sh, shifted_clocks, until
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site, tree
 
@@ -143,7 +143,7 @@ def a_boot_that_never_finishes_holds_nothing_after_ten_minutes(site):
     with site.syncing(1, APP) as (a,):
         _begin_boot(a)
         a.kill()
-        a.serve("unshare", "--time", "--boottime", "601").settle().sh("echo two >app/main")
+        a.serve("unshare", *shifted_clocks(601)).settle().sh("echo two >app/main")
         _wait_key(site, "app/main", "two\n")
 
 

@@ -30,7 +30,9 @@ def a_revision_or_a_time_gives_the_past(cluster):
     node = cluster[1]
 
     def over_the_port(*words):
-        return sh(f"'{BUILDDIR}/etcfs' --endpoint {node.client_url} {' '.join(map(str, words))}")
+        """A proxy for the web must not get between etcfs and its node."""
+        return sh(f"'{BUILDDIR}/etcfs' --endpoint {node.client_url} {' '.join(map(str, words))}",
+                  env={"http_proxy": "http://127.0.0.1:9"})
     for when in change_twice(node, "past"):
         for etcfs in (node.etcfs, over_the_port):
             expect(etcfs("get", "--at", when, "/past/file") == "old", f"the file at {when}")
