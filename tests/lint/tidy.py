@@ -14,8 +14,8 @@ def clang_tidy(root):
     changed = changed_files(root)
     if changed is not None:
         names = tools.checked_files(root, ".c", ".h")
-        print(f"NOTE the analyzer checks the {len(changed.intersection(names))} of {len(names)} files that have changed "
-              "since the newest release; make check-long analyzes all")
+        print(f"NOTE the analyzer checks the {len(changed.intersection(names))} of {len(names)} files that have "
+              "changed since the newest release; make check-long analyzes all")
     return tools.clang_tidy(root, changed)
 
 

@@ -64,7 +64,7 @@ def settled(source):
     source = view = source.resolve()
     os.umask(0o022)
     if os.statvfs("/tmp").f_flag & os.ST_NOEXEC:
-        raise Unsuitable("The tests run programs in /tmp, which is mounted with noexec: run 'mount -o remount,exec /tmp'.")
+        raise Unsuitable("The tests run programs in /tmp, which forbids that: run 'mount -o remount,exec /tmp'.")
     with contextlib.ExitStack() as stack:
         home = stack.enter_context(tempfile.TemporaryDirectory(prefix="etcfs-home.", dir="/tmp"))
         if _enter_mount_namespace():
@@ -80,7 +80,7 @@ def settled(source):
 
 
 def _variables(patterns):
-    return {name: value for name, value in os.environ.items() if any(fnmatch.fnmatchcase(name, one) for one in patterns)}
+    return {name: os.environ[name] for pattern in patterns for name in fnmatch.filter(os.environ, pattern)}
 
 
 def _run(*command):

@@ -20,7 +20,7 @@ SYSTEM_FILES = {"passwd": "root:x:0:0::/root:/bin/sh\n", "group": "root:x:0:\n",
 def share_mounts():
     """For `prepare` of the runner. A daemon's mount then appears in the script's namespace, but its /etc does not."""
     enter_namespace("--mount")
-    sh(f"mount --bind --make-shared {tempfile.gettempdir()} {tempfile.gettempdir()}")
+    sh(f"mount --rbind --make-shared {tempfile.gettempdir()} {tempfile.gettempdir()}")
 
 
 def _enter(node):
