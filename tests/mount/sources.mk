@@ -148,6 +148,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/failures/test_linearizable.py \
 	tests/mount/files/test_idle_long.py \
 	tests/mount/files/test_memory_long.py \
+	tests/mount/files/test_owners_convert_long.py \
 	tests/mount/files/test_owners_long.py \
 	tests/mount/files/test_reads_upgrade_long.py \
 	tests/mount/failures/test_netns_long.py \

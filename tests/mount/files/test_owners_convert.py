@@ -4,7 +4,7 @@
 
 import socket
 
-from lib import former, recovery
+from lib import recovery
 from lib.cluster import READY_SECONDS
 from lib.harness import expect, until
 from lib.observers import revision_of
@@ -13,13 +13,6 @@ from owned import Machines, expect_readers, on, readers, share_mounts
 
 MANY = 2100  # A conversion of so many files takes two steps.
 REDIS_BY_NAME = bytes.fromhex("106b4087ed9ee807")  # An Owner message that changes the user 107 to the hash of redis.
-
-
-def _switch(node, program):
-    node.stop()
-    previous, node.program = node.program, program
-    node.ensure_running()
-    return previous
 
 
 def a_numeric_cluster_warns_about_service_accounts(site):
@@ -31,18 +24,6 @@ def a_numeric_cluster_warns_about_service_accounts(site):
     on(site[1], f"install -m 600 /etc/group app/listed; setfacl -m u:mysql:r app/listed; "
                 f"etcfs backup {site[1].folder / 'numeric'}")
     site.numeric = revision_of(site[1])
-
-
-@after(a_numeric_cluster_warns_about_service_accounts)
-def old_members_prevent_a_conversion_and_old_observers_are_named(site):
-    for node, status in (site[2], 1), (site.observers[0], 0):
-        current = _switch(node, former.programs(former.SIXTH) / "etcfsd")
-        until(lambda node=node: node.name in on(site[1], "etcfs owners names --dry-run", None), READY_SECONDS,
-              f"{node.name} is named")
-        on(site[1], f"etcfs owners names {'--yes' if status else '--dry-run'}", status)
-        _switch(node, current)
-    until(lambda: "would be" in on(site[1], "etcfs owners names --dry-run", None), READY_SECONDS, "all are upgraded")
-    expect(revision_of(site[1]) == site.numeric, "nothing has changed")
 
 
 @after(a_numeric_cluster_warns_about_service_accounts)
@@ -92,11 +73,10 @@ def going_back_restores_a_number_that_no_account_has(site):
 
 
 @after(a_conversion_asks_and_then_repairs_the_other_machines)
-def numbers_allow_a_downgrade(site):
+def names_are_converted_back_to_the_numbers_of_one_machine(site):
     on(site[2], "etcfs owners numbers --yes")
-    current = _switch(site[2], former.programs(former.SIXTH) / "etcfsd")
+    until(lambda: "bind" not in readers(site[1], site[1].mount, "app/key"), READY_SECONDS, "n1 has the number of n2")
     expect_readers(site[2], "app/key", ["bind"])
-    _switch(site[2], current)
 
 
 def _send_first_step(node):
@@ -136,17 +116,11 @@ def the_setting_survives_a_recovery_and_a_backup(site):
     expect_readers(two.ensure_running(), "key", ["bind"])
 
 
-def _prepare():
-    share_mounts()
-    former.programs(former.SIXTH)
-
-
 if __name__ == "__main__":
     run_groups(Group(Machines(2, ["/app"]), a_numeric_cluster_warns_about_service_accounts,
-                     old_members_prevent_a_conversion_and_old_observers_are_named,
                      a_conversion_asks_and_then_repairs_the_other_machines, going_back_keeps_a_converted_owner,
                      a_deleted_file_comes_back_with_a_warning, going_back_restores_a_number_that_no_account_has,
-                     numbers_allow_a_downgrade),
+                     names_are_converted_back_to_the_numbers_of_one_machine),
                Group(Machines(2), an_interrupted_conversion_can_be_repeated),
                Group(Machines(2, initial_owners="1-999"), the_setting_survives_a_recovery_and_a_backup),
-               needs=["useradd"], prepare=_prepare)
+               needs=["useradd"], prepare=share_mounts)
