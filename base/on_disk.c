@@ -2,26 +2,21 @@
 #include "base/on_disk.h"
 
 #include <fcntl.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 
-#include "base/memory.h"
+#include "base/mount_table.h"
 
-/* proc(5), mountinfo: the third field is the device, and the type follows a dash. True if that cannot be read. */
+/* True if the table of mounts cannot be read. */
 static bool device_is_fuse(const struct statx *status)
 {
-	char device[32];
-	AUTO_FREE char *line = NULL;
-	size_t room = 0;
-	FILE *mounts = fopen("/proc/self/mountinfo", "re");
-	bool is_fuse = mounts == NULL;
-	snprintf(device, sizeof device, " %u:%u ", status->stx_dev_major, status->stx_dev_minor);
-	while (!is_fuse && getline(&line, &room, mounts) > 0)
-		is_fuse = strstr(line, device) != NULL && strstr(line, " - fuse") != NULL;
-	if (mounts != NULL)
-		fclose(mounts);
-	return is_fuse;
+	AUTO_ARENA struct arena arena = {0};
+	const struct mount_table mounts = mount_table_read("self", &arena);
+	for (size_t at = 0; at < mounts.count; at++)
+		if (mounts.all[at].device == makedev(status->stx_dev_major, status->stx_dev_minor))
+			return strncmp(mounts.all[at].type, "fuse", strlen("fuse")) == 0;
+	return mounts.count == 0;
 }
 
 /* With these flags FUSE answers from its cache. Its devices have the major number 0. */

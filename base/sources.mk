@@ -39,6 +39,7 @@ libbase_a_SOURCES = \
 	base/metric.c base/metric.h \
 	base/name.c base/name.h \
 	base/nearest.c base/nearest.h \
+	base/mount_table.c base/mount_table.h \
 	base/on_disk.c base/on_disk.h \
 	base/owner.c base/owner.h \
 	base/path.c base/path.h \

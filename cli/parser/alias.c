@@ -80,9 +80,9 @@ const char *alias_key(const struct alias *alias, const Etcfs__Control__StatusRes
 	struct alias top;
 	if (node->mount[0] != '/' || !alias_reach_mount(node->mount, arena, &top))
 		return NULL;
-	const struct mounts mounts = mounts_read(arena);
-	const char *path = mounts_translate(&mounts, alias->resolved, mounts_find(&mounts, alias->resolved),
-	                                    mounts_find(&mounts, top.resolved), arena);
+	const struct mount_table mounts = mount_table_read("self", arena);
+	const char *path = mounts_translate(&mounts, alias->resolved, mount_table_resolve(&mounts, alias->resolved),
+	                                    mount_table_resolve(&mounts, top.resolved), arena);
 	const char *rest = synced_rest(top.resolved, path ?: alias->resolved);
 	if (rest == NULL)
 		return NULL;

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/map.h"
+#include "base/mount_table.h"
 #include "cli/common/command.h"
 #include "client/local/reload.h"
 #include "client/local/shell.h"
@@ -122,18 +123,18 @@ static void warn_of_cloud_init(struct arena *arena)
 
 /* ---- bind mounts ---- */
 
-/* The synced file that a line of a process's mountinfo (proc(5)) binds, or NULL. Its fourth field is the source's path
- * within its filesystem, which need not begin at /. So the name only suggests a file, and the inode decides. */
-static const char *bound_file(const struct synced *synced, const char *process, char *line, struct arena *arena)
+/* The synced file that a mount of a process binds, or NULL. The mount's root is a path within its filesystem, which
+ * need not begin at /. So the name only suggests a file, and the inode decides. */
+static const char *bound_file(const struct synced *synced, const char *process, const struct mount_entry *mount,
+                              struct arena *arena)
 {
-	const char *fields[5], *below = strrchr(synced->path, '/');
+	const char *below = strrchr(synced->path, '/');
 	struct stat here, there;
-	for (size_t at = 0; at < sizeof fields / sizeof *fields; at++)
-		fields[at] = strsep(&line, " ") ?: "";
-	for (const char *rest = fields[3]; (rest = strstr(rest, below)) != NULL; rest++) {
+	for (const char *rest = mount->root; (rest = strstr(rest, below)) != NULL; rest++) {
 		const char *path = arena_format(arena, "%.*s%s", (int)(below - synced->path), synced->path, rest);
 		if (synced_rest(synced->path, path) != NULL && !synced_skips(synced, path) && lstat(path, &here) == 0 &&
-		    S_ISREG(here.st_mode) && stat(arena_format(arena, "%s/root%s", process, fields[4]), &there) == 0 &&
+		    S_ISREG(here.st_mode) &&
+		    stat(arena_format(arena, "%s/root%s", process, mount->mount_point), &there) == 0 &&
 		    here.st_dev == there.st_dev && here.st_ino == there.st_ino)
 			return path;
 	}
@@ -143,18 +144,16 @@ static const char *bound_file(const struct synced *synced, const char *process, 
 /* `seen` has the mount namespaces that were already searched. */
 static const char *bound_find(const struct synced *synced, const char *process, struct map *seen, struct arena *arena)
 {
-	char line[2 * PATH_MAX];
+	AUTO_ARENA struct arena scratch = {0};
 	const char *path = NULL;
 	struct stat space;
 	if (stat(arena_format(arena, "%s/ns/mnt", process), &space) != 0 || map_find(seen, space.st_ino) != NULL)
 		return NULL;
-	FILE *file = fopen(arena_format(arena, "%s/mountinfo", process), "re");
-	if (file == NULL)
-		return NULL;
-	map_set(seen, space.st_ino, seen);
-	while (path == NULL && fgets(line, sizeof line, file) != NULL)
-		path = bound_file(synced, process, line, arena);
-	fclose(file);
+	const struct mount_table mounts = mount_table_read(basename(process), &scratch);
+	if (mounts.count != 0)
+		map_set(seen, space.st_ino, seen);
+	for (size_t at = 0; path == NULL && at < mounts.count; at++)
+		path = bound_file(synced, process, &mounts.all[at], arena);
 	return path;
 }
 

@@ -30,12 +30,6 @@ enum { ROOM_NOT_EXECUTABLE = 126, ROOM_NOT_FOUND = 127, ROOM_SIGNALED = 128 }; /
 
 /* ---- the place ---- */
 
-static bool path_is_within(const char *path, const char *directory)
-{
-	size_t size = strcmp(directory, "/") != 0 ? strlen(directory) : 0;
-	return strncmp(path, directory, size) == 0 && (path[size] == '/' || path[size] == '\0');
-}
-
 bool room_is_around(void)
 {
 	FILE *mounts = setmntent(ROOM_MOUNTS, "re");
@@ -55,12 +49,12 @@ static unsigned long room_flags(const struct statvfs *facts)
 	       (facts->f_flag & ST_NOEXEC ? MS_NOEXEC : 0) | (facts->f_flag & ST_RDONLY ? MS_RDONLY : 0);
 }
 
-static enum cli_exit room_check_nothing_below(const struct mounts *mounts, const char *directory)
+static enum cli_exit room_check_nothing_below(const struct mount_table *mounts, const char *directory)
 {
 	for (size_t at = 0; at < mounts->count; at++) {
-		const char *point = mounts->all[at].point;
-		if (path_is_within(point, directory) && strcmp(point, directory) != 0 &&
-		    mounts_find(mounts, point) == &mounts->all[at])
+		const char *point = mounts->all[at].mount_point;
+		if (mount_path_within(point, directory) != NULL && strcmp(point, directory) != 0 &&
+		    mount_table_resolve(mounts, point) == &mounts->all[at])
 			return command_fail(
 			    EXIT_FAILED,
 			    "%s is a separate mount, which would be hidden while the command runs; choose a "
@@ -71,23 +65,24 @@ static enum cli_exit room_check_nothing_below(const struct mounts *mounts, const
 }
 
 /* The other mount can show the whole directory, a part of it, or nothing of it. */
-static enum cli_exit room_add_bind(struct room *room, const struct mounts *mounts, const struct mount_entry *other,
+static enum cli_exit room_add_bind(struct room *room, const struct mount_table *mounts, const struct mount_entry *other,
                                    struct arena *arena)
 {
-	const struct mount_entry *home = mounts_find(mounts, room->directory);
+	const struct mount_entry *home = mount_table_resolve(mounts, room->directory);
 	struct statvfs facts;
-	if (statvfs(other->point, &facts) != 0) {
+	if (statvfs(other->mount_point, &facts) != 0) {
 		bool is_unreachable = errno == EACCES || errno == ENOENT || errno == ESTALE;
-		return is_unreachable ? EXIT_OK : command_fail(EXIT_FAILED, "%s: %s", other->point, strerror(errno));
+		return is_unreachable ? EXIT_OK
+		                      : command_fail(EXIT_FAILED, "%s: %s", other->mount_point, strerror(errno));
 	}
-	struct room_bind bind = {.point = other->point,
+	struct room_bind bind = {.point = other->mount_point,
 	                         .flags = room_flags(&facts),
 	                         .source = ".",
 	                         .target = mounts_translate(mounts, room->directory, home, other, arena)};
-	const char *part = mounts_translate(mounts, other->point, other, home, arena);
-	if (bind.target == NULL && part != NULL && path_is_within(part, room->directory)) {
+	const char *part = mounts_translate(mounts, other->mount_point, other, home, arena);
+	if (bind.target == NULL && part != NULL && mount_path_within(part, room->directory) != NULL) {
 		bind.source = arena_format(arena, ".%s", part + strlen(room->directory));
-		bind.target = other->point;
+		bind.target = other->mount_point;
 	}
 	room->binds = arena_more(arena, room->binds, room->bind_count, sizeof bind);
 	room->binds[room->bind_count++] = bind;
@@ -99,16 +94,17 @@ enum cli_exit room_find(const char *directory, struct arena *arena, struct room 
 	struct statvfs facts;
 	if (statvfs(directory, &facts) != 0)
 		return command_fail(EXIT_FAILED, "%s: %s", directory, strerror(errno));
-	const struct mounts mounts = mounts_read(arena);
-	const struct mount_entry *home = mounts_find(&mounts, directory);
+	const struct mount_table mounts = mount_table_read("self", arena);
+	const struct mount_entry *home = mount_table_resolve(&mounts, directory);
 	if (mounts.count == 0)
 		return command_fail(EXIT_FAILED, "cannot read the list of mounts; mount /proc");
-	if (home == NULL || !home->is_etcfs)
+	if (home == NULL || strcmp(home->type, MOUNT_TYPE_ETCFS) != 0)
 		return command_fail(EXIT_FAILED, "%s is not on an etcfs mount; specify a path such as /etc.d/nginx",
 		                    directory);
 	if (facts.f_flag & ST_RDONLY)
-		return command_fail(EXIT_FAILED, "%s is mounted read-only", home->point);
-	struct room room = {.directory = directory, .mount_point = home->point, .flags = room_flags(&facts), .fd = -1};
+		return command_fail(EXIT_FAILED, "%s is mounted read-only", home->mount_point);
+	struct room room = {
+	    .directory = directory, .mount_point = home->mount_point, .flags = room_flags(&facts), .fd = -1};
 	enum cli_exit status = room_check_nothing_below(&mounts, directory);
 	for (size_t at = 0; at < mounts.count && status == EXIT_OK; at++)
 		if (mounts_are_related(&mounts, home, &mounts.all[at]))
@@ -217,9 +213,9 @@ void room_leave(const struct room *room)
 static bool room_covers(const struct room *room, const char *path)
 {
 	for (size_t at = 0; at < room->bind_count; at++)
-		if (room->binds[at].target != NULL && path_is_within(path, room->binds[at].target))
+		if (room->binds[at].target != NULL && mount_path_within(path, room->binds[at].target) != NULL)
 			return true;
-	return path_is_within(path, room->directory);
+	return mount_path_within(path, room->directory) != NULL;
 }
 
 /* The working directory is still the real one, below the tmpfs. */

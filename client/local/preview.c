@@ -47,14 +47,15 @@ static const char *preview_rest(const char *directory, const char *path)
 }
 
 /* Returns the change as it appears in another mount. Its path is NULL if that mount is not affected. */
-static struct preview_file preview_translate(const struct mounts *mounts, struct preview_file file,
+static struct preview_file preview_translate(const struct mount_table *mounts, struct preview_file file,
                                              const struct mount_entry *home, const struct mount_entry *other,
                                              struct arena *arena)
 {
 	AUTO_ARENA struct arena scratch = {0};
-	const char *root = mounts_translate(mounts, other->point, other, home, &scratch);
+	const char *root = mounts_translate(mounts, other->mount_point, other, home, &scratch);
 	if (root != NULL && !S_ISDIR(file.mode) && preview_rest(file.path, root) != NULL)
-		return (struct preview_file){.path = other->point}; /* A directory above its root is being removed. */
+		return (struct preview_file){.path =
+		                                 other->mount_point}; /* A directory above its root is being removed. */
 	/* The mounted directory keeps its present attributes, which spares us a layer over the directory above it. */
 	bool is_root = root != NULL && S_ISDIR(file.mode) && strcmp(file.path, root) == 0;
 	file.path = is_root ? NULL : mounts_translate(mounts, file.path, home, other, arena);
@@ -62,15 +63,15 @@ static struct preview_file preview_translate(const struct mounts *mounts, struct
 }
 
 /* `previews` has an element for each mount. A mount that this user cannot reach is out of the check's reach too. */
-static void preview_add_elsewhere(struct preview *previews, const struct mounts *mounts,
+static void preview_add_elsewhere(struct preview *previews, const struct mount_table *mounts,
                                   const struct preview_file *file, struct arena *arena)
 {
-	const struct mount_entry *home = mounts_find(mounts, file->path);
+	const struct mount_entry *home = mount_table_resolve(mounts, file->path);
 	for (size_t at = 0; at < mounts->count && home != NULL; at++) {
 		const struct mount_entry *other = &mounts->all[at];
 		const struct preview_file copy = preview_translate(mounts, *file, home, other, arena);
 		if (copy.path != NULL && mounts_are_related(mounts, home, other) &&
-		    (access(other->point, F_OK) == 0 || errno != EACCES))
+		    (access(other->mount_point, F_OK) == 0 || errno != EACCES))
 			preview_add(&previews[at], &copy, arena);
 	}
 }
@@ -81,7 +82,7 @@ const struct preview *preview_extend_to_mounts(const struct preview *previews, s
 	for (size_t at = 0; at < *count; at++)
 		for (size_t file = 0; file < previews[at].count; file++)
 			lstat(previews[at].files[file].path, &(struct stat){0});
-	const struct mounts mounts = mounts_read(arena);
+	const struct mount_table mounts = mount_table_read("self", arena);
 	struct preview *all = arena_zero(arena, *count + mounts.count, sizeof *all);
 	for (size_t at = 0; at < *count; at++) {
 		all[at] = previews[at];

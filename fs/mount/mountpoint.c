@@ -18,81 +18,15 @@
 #include "base/directory.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/mount_table.h"
 
 enum {
-	MOUNTPOINT_FIELDS_BEFORE_POINT = 4, /* id, parent, device, root */
-	MOUNTPOINT_STALE_LAYERS_MAX = 16,   /* a daemon that crashed repeatedly leaves one mount over the other */
-	MOUNTPOINT_LINKS_MAX = 40,          /* in one lookup: path_resolution(7) */
+	MOUNTPOINT_STALE_LAYERS_MAX = 16, /* a daemon that crashed repeatedly leaves one mount over the other */
+	MOUNTPOINT_LINKS_MAX = 40,        /* in one lookup: path_resolution(7) */
 	MOUNTPOINT_MODE_BITS = 07777,
 	MOUNTPOINT_MODE_USUAL = 0755,
 	MOUNTPOINT_NOTE_BYTES = sizeof "7777",
 };
-
-/* proc(5): space, tab, newline and backslash are written as \ooo. */
-static void mountpoint_unescape(char *text)
-{
-	char *to = text;
-	for (const char *from = text; *from != '\0'; to++) {
-		unsigned code;
-		if (*from == '\\' && sscanf(from + 1, "%3o", &code) == 1) {
-			*to = (char)code;
-			from += 4;
-		} else {
-			*to = *from++;
-		}
-	}
-	*to = '\0';
-}
-
-/* The kernel quotes a context that contains commas. */
-static const char *mountpoint_take_label(char *options)
-{
-	char *label = strstr(options, ",context=");
-	if (label == NULL)
-		return NULL;
-	label += strlen(",context=");
-	bool is_quoted = label[0] == '"';
-	label += is_quoted;
-	label[strcspn(label, is_quoted ? "\"" : ",\n")] = '\0';
-	return label;
-}
-
-bool mountpoint_parse(char *line, struct mountpoint_line *ret_line)
-{
-	char *separator = strstr(line, " - ");
-	unsigned major, minor;
-	int id, parent;
-	if (separator == NULL || sscanf(line, "%d %d %u:%u ", &id, &parent, &major, &minor) != 4)
-		return false;
-	char *type = separator + 3;
-	const char *label = mountpoint_take_label(type);
-	*separator = '\0';
-	type[strcspn(type, " \n")] = '\0';
-	char *point = line, *root = line;
-	for (int field = 0; field < MOUNTPOINT_FIELDS_BEFORE_POINT; field++) {
-		root = point;
-		point = strchr(point, ' ');
-		if (point == NULL)
-			return false;
-		point++;
-	}
-	bool is_shared = strstr(point, " shared:") != NULL;
-	bool is_writable = strstr(point, " rw") != NULL;
-	root[strcspn(root, " ")] = '\0';
-	mountpoint_unescape(root);
-	point[strcspn(point, " ")] = '\0';
-	mountpoint_unescape(point);
-	*ret_line = (struct mountpoint_line){.id = id,
-	                                     .parent = parent,
-	                                     .device = makedev(major, minor),
-	                                     .mount_point = point,
-	                                     .type = type,
-	                                     .label = label,
-	                                     .root = root,
-	                                     .is_writable = is_writable,
-	                                     .is_shared = is_shared};
-	return true;
-}
 
 /* Resolves the path without its last component: realpath(3) cannot resolve a stale mount. */
 char *mountpoint_absolute(const char *path)
@@ -131,9 +65,9 @@ static void mountpoint_find(const char *table, struct mountpoint_search *search)
 		return;
 	AUTO_FREE char *line = NULL;
 	size_t size = 0;
-	struct mountpoint_line found;
+	struct mount_entry found;
 	while (getline(&line, &size, mounts) >= 0) {
-		if (!mountpoint_parse(line, &found) ||
+		if (!mount_entry_parse(line, &found) ||
 		    (search->path ? strcmp(found.mount_point, search->path) != 0 : found.id != search->id))
 			continue;
 		if (search->count++ != 0 && found.id == search->parent)
@@ -142,7 +76,7 @@ static void mountpoint_find(const char *table, struct mountpoint_search *search)
 		search->is_shared = found.is_shared;
 		search->device = found.device;
 		search->has_label = strcmp(found.label ?: "", search->label ?: "") == 0;
-		search->is_ours = strcmp(found.type, MOUNTPOINT_TYPE) == 0;
+		search->is_ours = strcmp(found.type, MOUNT_TYPE_ETCFS) == 0;
 	}
 	fclose(mounts);
 }

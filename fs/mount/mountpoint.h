@@ -18,7 +18,6 @@
 
 #include "base/err.h"
 
-#define MOUNTPOINT_TYPE "fuse.etcfs" /* the filesystem type of our mounts in mountinfo */
 #define MOUNTPOINT_MODE_UNKNOWN ((mode_t)-1)
 
 /*
@@ -50,16 +49,6 @@ bool mountpoint_is_alone_on_shared(const char *path);
  * symbolic links. Sends no request to that filesystem. */
 bool mountpoint_is_entered(const char *mount_point, const char *path);
 
-/* Parses a line of /proc/PID/mountinfo (proc(5)), and unescapes the mount point in place. False: it is no such line. */
-struct mountpoint_line {
-	int id, parent;
-	dev_t device;
-	const char *mount_point, *type;
-	const char *label; /* the value of the option context=; NULL: it has none */
-	const char *root;  /* the file or directory that is mounted, as a path within its filesystem */
-	bool is_shared, is_writable;
-};
-bool mountpoint_parse(char *line, struct mountpoint_line *ret_line);
 /* st_dev of the filesystem that is mounted at the path, as in stat(2); 0: none. Works without a daemon. */
 dev_t mountpoint_device(const char *path);
 /* The same for the id of a mount, as a process (or one of its threads) sees it. 0: it does not see that mount. */

@@ -10,8 +10,8 @@
 #include "base/directory.h"
 #include "base/file.h"
 #include "base/map.h"
+#include "base/mount_table.h"
 #include "base/quantity.h"
-#include "mountd/old_mount/mount_table.h"
 
 enum { SCAN_NAME_BYTES = 64 };
 
@@ -32,7 +32,7 @@ struct scan {
 	const struct scan_options *options;
 	struct arena *arena;
 	struct mount_table own;
-	const struct mountpoint_line *host_roots[2]; /* Ours and init's, which differ if we run in a container. */
+	const struct mount_entry *host_roots[2]; /* Ours and init's, which differ if we run in a container. */
 	dev_t copy_device;
 	const char *copy_root; /* The copy's directory as a path within its filesystem, or NULL. */
 	struct map views;      /* By the checksum of their name. */
@@ -44,7 +44,7 @@ struct scan {
 static void scan_locate_copy(struct scan *scan)
 {
 	const char *directory = scan->options->copy_directory;
-	const struct mountpoint_line *disk = directory != NULL ? mount_table_resolve(&scan->own, directory) : NULL;
+	const struct mount_entry *disk = directory != NULL ? mount_table_resolve(&scan->own, directory) : NULL;
 	if (disk == NULL)
 		return;
 	scan->copy_device = disk->device;
@@ -52,7 +52,7 @@ static void scan_locate_copy(struct scan *scan)
 	                               mount_path_within(directory, disk->mount_point));
 }
 
-static bool scan_is_writable_copy(const struct scan *scan, const struct mountpoint_line *mount)
+static bool scan_is_writable_copy(const struct scan *scan, const struct mount_entry *mount)
 {
 	if (scan->copy_root == NULL || mount->device != scan->copy_device || !mount->is_writable)
 		return false;
@@ -61,30 +61,29 @@ static bool scan_is_writable_copy(const struct scan *scan, const struct mountpoi
 	       (mount_path_within(rest, "/files") != NULL || mount_path_within(rest, "/files.other") != NULL);
 }
 
-static bool scan_is_old(const struct scan *scan, const struct mountpoint_line *mount)
+static bool scan_is_old(const struct scan *scan, const struct mount_entry *mount)
 {
 	return own_mounts_have(scan->options->dead, mount->device) || scan_is_writable_copy(scan, mount);
 }
 
-static bool mount_shows_same(const struct mountpoint_line *mount, const struct mountpoint_line *other)
+static bool mount_shows_same(const struct mount_entry *mount, const struct mount_entry *other)
 {
 	return other != NULL && mount->device == other->device && strcmp(mount->root, other->root) == 0;
 }
 
-static bool mount_has_child(const struct mount_table *table, const struct mountpoint_line *mount)
+static bool mount_has_child(const struct mount_table *table, const struct mount_entry *mount)
 {
 	for (size_t at = 0; at < table->count; at++)
-		if (table->mounts[at].parent == mount->id)
+		if (table->all[at].parent == mount->id)
 			return true;
 	return false;
 }
 
 /* True if the mount is below the host's root directory, in a place where the host has or had it. A sandbox that has
  * mounted something inside, as InaccessiblePaths= does, has not merely inherited it. */
-static bool scan_is_inherited(const struct scan *scan, const struct mount_table *table,
-                              const struct mountpoint_line *mount)
+static bool scan_is_inherited(const struct scan *scan, const struct mount_table *table, const struct mount_entry *mount)
 {
-	const struct mountpoint_line *above = mount;
+	const struct mount_entry *above = mount;
 	if (strcmp(mount->mount_point, scan->options->mount_point) == 0 && mount_has_child(table, mount))
 		return false;
 	for (int depth = 0; depth < MOUNT_TABLE_DEPTH_MAX; depth++) {
@@ -106,7 +105,7 @@ static bool scan_read_view(struct scan *scan, const char *process, struct view *
 	AUTO_ARENA struct arena arena = {0};
 	const struct mount_table table = mount_table_read(process, &arena);
 	for (size_t at = 0, old = 0; at < table.count && old < SCAN_MOUNTS_MAX; at++) {
-		const struct mountpoint_line *mount = &table.mounts[at];
+		const struct mount_entry *mount = &table.all[at];
 		if (!scan_is_old(scan, mount))
 			continue;
 		old++;

@@ -1,7 +1,6 @@
 # The files of mountd/old_mount/.
 noinst_LIBRARIES += libold-mount.a
 libold_mount_a_SOURCES = \
-	mountd/old_mount/mount_table.c mountd/old_mount/mount_table.h \
 	mountd/old_mount/old_mount.c mountd/old_mount/old_mount.h \
 	mountd/old_mount/own_mounts.c mountd/old_mount/own_mounts.h \
 	mountd/old_mount/scan.c mountd/old_mount/scan.h

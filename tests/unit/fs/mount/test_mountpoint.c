@@ -12,6 +12,7 @@
 
 #include "base/file.h"
 #include "base/memory.h"
+#include "base/mount_table.h"
 #include "tests/unit/unit.h"
 
 static char *scratch(void)
@@ -25,8 +26,8 @@ static void a_line_of_mountinfo_is_parsed(void **state)
 {
 	char line[] =
 	    "36 35 98:0 /mnt1 /etc\\040of\\011all rw,noatime master:1 - fuse.etcfs etcfs rw,errors=continue\n";
-	struct mountpoint_line parsed;
-	assert_true(mountpoint_parse(line, &parsed));
+	struct mount_entry parsed;
+	assert_true(mount_entry_parse(line, &parsed));
 	assert_string_equal(parsed.mount_point, "/etc of\tall");
 	assert_string_equal(parsed.type, "fuse.etcfs");
 	assert_int_equal(parsed.id, 36);
@@ -35,12 +36,12 @@ static void a_line_of_mountinfo_is_parsed(void **state)
 
 static void the_context_of_a_mount_may_contain_commas(void **state)
 {
-	struct mountpoint_line parsed;
+	struct mount_entry parsed;
 	char quoted[] = "36 35 0:5 / /a rw - fuse.etcfs etcfs rw,context=\"u:r:t:s0:c1,c3\",user_id=0\n",
 	     plain[] = "36 35 0:5 / /a rw - fuse.etcfs etcfs rw,context=u:r:t:s0,user_id=0\n";
-	assert_true(mountpoint_parse(quoted, &parsed));
+	assert_true(mount_entry_parse(quoted, &parsed));
 	assert_string_equal(parsed.label, "u:r:t:s0:c1,c3");
-	assert_true(mountpoint_parse(plain, &parsed));
+	assert_true(mount_entry_parse(plain, &parsed));
 	assert_string_equal(parsed.label, "u:r:t:s0");
 }
 
@@ -58,10 +59,10 @@ static void the_device_of_a_mount_is_found_by_path_and_by_id(void **state)
 
 static void a_line_without_its_fields_is_refused(void **state)
 {
-	struct mountpoint_line parsed;
+	struct mount_entry parsed;
 	char short_line[] = "36 35 - ext4", no_separator[] = "36 35 98:0 / /a rw ext4 x";
-	assert_false(mountpoint_parse(short_line, &parsed));
-	assert_false(mountpoint_parse(no_separator, &parsed));
+	assert_false(mount_entry_parse(short_line, &parsed));
+	assert_false(mount_entry_parse(no_separator, &parsed));
 }
 
 static void an_empty_directory_is_accepted_and_closed_until_its_release(void **state)
