@@ -296,7 +296,7 @@ const struct command cmd_service_add = {
             "each machine. Running it again replaces the earlier settings.\n"
             "\n"
             "If --check fails, the reload is skipped, and etcfs rollout shows why. The check runs as root.\n"
-            "etcfs edit, apply, together, restore and undo also run it before they save anything.\n"
+            "etcfs edit, apply, import, together, restore and undo also run it before they save anything.\n"
             "\n"
             "A running service is restarted only with --restart, and only if its files may differ from those\n"
             "that it started with. A failed service is started again, and a stopped one stays stopped.\n"
