@@ -50,24 +50,18 @@ libcli_a_SOURCES = \
 	cli/git/git_export.c cli/git/git_export.h \
 	cli/git/git_repository.c cli/git/git_repository.h \
 	cli/history/compact.c \
-	cli/history/conflicts.c cli/history/conflicts.h \
 	cli/history/content.c cli/history/content.h \
 	cli/history/file_role.c cli/history/file_role.h \
 	cli/history/file_version.c cli/history/file_version.h \
 	cli/history/group.c cli/history/group.h \
 	cli/history/log_command.c \
-	cli/history/merge.c cli/history/merge.h \
 	cli/history/net.c cli/history/net.h \
 	cli/history/owner_change.c cli/history/owner_change.h \
 	cli/history/reader.c cli/history/reader.h \
-	cli/history/revert.c cli/history/revert.h \
 	cli/history/show_edits.c cli/history/show_edits.h \
-	cli/history/undo.c \
-	cli/history/undo_request.c cli/history/undo_request.h \
-	cli/history/undo_select.c cli/history/undo_select.h \
+	cli/keys/descendants.c cli/keys/descendants.h \
 	cli/keys/leases.c cli/keys/leases.h \
 	cli/keys/listing.c cli/keys/listing.h \
-	cli/keys/descendants.c cli/keys/descendants.h \
 	cli/keys/lock.c \
 	cli/keys/lock_job.c cli/keys/lock_job.h \
 	cli/keys/show_changes.c cli/keys/show_changes.h \
@@ -152,7 +146,13 @@ libcli_a_SOURCES = \
 	cli/together/together_owner.c cli/together/together_owner.h \
 	cli/together/together_room.c cli/together/together_room.h \
 	cli/together/together_ssh.c cli/together/together_ssh.h \
-	cli/together/together_work.c cli/together/together_work.h
+	cli/together/together_work.c cli/together/together_work.h \
+	cli/undo/conflicts.c cli/undo/conflicts.h \
+	cli/undo/merge.c cli/undo/merge.h \
+	cli/undo/revert.c cli/undo/revert.h \
+	cli/undo/undo.c \
+	cli/undo/undo_request.c cli/undo/undo_request.h \
+	cli/undo/undo_select.c cli/undo/undo_select.h
 nodist_libcli_a_SOURCES = cli/setup/setup.pb-c.c cli/setup/setup.pb-c.h
 BUILT_SOURCES += cli/setup/setup.pb-c.c cli/setup/setup.pb-c.h
 EXTRA_DIST += cli/setup/setup.proto

@@ -68,7 +68,7 @@ LAYERS = {
     "client": ["terminal", "node", "local"],
     "sync": ["policy", "machine", "state", "cluster", "source", "round", "service"],
     "cli": ["common", "local", "service", "keys", "change", "diff", "git", "files", "together", "backup", "sync",
-            "restore", "history", "rollout", "cert", "cluster", "setup", "notify", "parser"],
+            "restore", "history", "undo", "rollout", "cert", "cluster", "setup", "notify", "parser"],
     "mountd": ["config", "systemd", "restart", "supervisor"],
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/history/revert.h"
+#include "cli/undo/revert.h"
 
 #include <fnmatch.h>
 #include <inttypes.h>
@@ -10,7 +10,7 @@
 #include "base/proto.h"
 #include "cli/common/tree_client.h"
 #include "cli/history/file_role.h"
-#include "cli/history/merge.h"
+#include "cli/undo/merge.h"
 #include "client/node/client.h"
 
 static Etcfs__Control__FileDetails bare_details = {.base = PROTO_BASE(etcfs__control__file_details), .bare = true};

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "cli/history/reader.h"
-#include "cli/history/revert.h"
+#include "cli/undo/revert.h"
 
 /* Parses --edit into the first and last revision of an edit. EXIT_USAGE. */
 enum cli_exit undo_parse_range(const char *text, struct edit *edit) MUST_USE;

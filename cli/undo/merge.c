@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/history/merge.h"
+#include "cli/undo/merge.h"
 
 #include <fnmatch.h>
 #include <sys/stat.h>

@@ -2,7 +2,7 @@
 /* Takes an edit out of a file that may have changed again since. */
 #pragma once
 
-#include "cli/history/revert.h"
+#include "cli/undo/revert.h"
 
 /* All three versions exist. Sets either the file's wanted version, or its conflict. */
 enum cli_exit merge_file(const struct revert *revert, const struct file_versions *versions,

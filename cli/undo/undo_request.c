@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/history/undo_request.h"
+#include "cli/undo/undo_request.h"
 
 #include <sys/stat.h>
 
@@ -7,7 +7,7 @@
 #include "base/map.h"
 #include "base/proto.h"
 #include "cli/change/plan.h"
-#include "cli/history/conflicts.h"
+#include "cli/undo/conflicts.h"
 #include "cli/history/content.h"
 #include "cli/local/local.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/history/undo_select.h"
+#include "cli/undo/undo_select.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 /* The conflicts of an undo that appear only when its files are considered together, and the report of all conflicts. */
 #pragma once
 
-#include "cli/history/revert.h"
+#include "cli/undo/revert.h"
 
 /* Call this after revert_plan(). If the plan has conflicts, it names the files and their later authors, and fails. */
 enum cli_exit conflicts_check(const struct revert *revert) MUST_USE;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/history/conflicts.h"
+#include "cli/undo/conflicts.h"
 
 #include <inttypes.h>
 #include <sys/param.h>
@@ -8,7 +8,7 @@
 #include "base/proto.h"
 #include "cli/common/authors.h"
 #include "cli/history/content.h"
-#include "cli/history/merge.h"
+#include "cli/undo/merge.h"
 #include "cli/history/show_edits.h"
 #include "client/node/client.h"
 #include "client/terminal/table.h"
