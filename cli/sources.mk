@@ -147,7 +147,11 @@ libcli_a_SOURCES = \
 	cli/together/together_room.c cli/together/together_room.h \
 	cli/together/together_ssh.c cli/together/together_ssh.h \
 	cli/together/together_work.c cli/together/together_work.h \
+	cli/undo/access.c cli/undo/access.h \
+	cli/undo/caller.c cli/undo/caller.h \
 	cli/undo/conflicts.c cli/undo/conflicts.h \
+	cli/undo/exposure.c cli/undo/exposure.h \
+	cli/undo/guess.c cli/undo/guess.h \
 	cli/undo/merge.c cli/undo/merge.h \
 	cli/undo/revert.c cli/undo/revert.h \
 	cli/undo/undo.c \

@@ -487,6 +487,22 @@ static bool import_spares_unlisted(void *call, struct bytes key)
 	       NULL;
 }
 
+static enum err import_list_removed(struct rpc_call *call, const Etcfs__Control__ImportRequest *import,
+                                    struct tree_apply *asked)
+{
+	struct bytes *removed = arena_zero(&call->scratch, import->n_removed + 1, sizeof *removed);
+	for (size_t at = 0; at < import->n_removed; at++) {
+		removed[at] = proto_bytes(import->removed[at]);
+		if (!scope_holds(proto_bytes(import->path), removed[at]) || removed[at].size > LIMIT_KEY_BYTES ||
+		    (at != 0 && bytes_compare(removed[at - 1], removed[at]) >= 0))
+			return rpc_explain(call, ERR_INVALID,
+			                   "invalid request: the keys to remove must be sorted, and below the path");
+	}
+	asked->removed = removed;
+	asked->removed_count = import->existing ? 0 : import->n_removed;
+	return ERR_OK;
+}
+
 /* Plans both methods. `import` has the fields that only an import has; without it, all must fit one revision. */
 static enum err apply_plan(struct rpc_call *call, const Etcfs__Control__ApplyRequest *request,
                            const Etcfs__Control__ImportRequest *import, struct kv_command *ret_command)
@@ -515,19 +531,21 @@ static enum err apply_plan(struct rpc_call *call, const Etcfs__Control__ApplyReq
 	planned->tree.goes_back = import != NULL && import->whole;
 	/* The ids of a remote administrator's machine mean nothing here, and could belong to anybody. */
 	bool is_remote = call->caller->is_certified || call->caller->kind == CALLER_STRANGER;
-	const struct tree_apply asked = {.wants = wants,
-	                                 .count = request->n_files,
-	                                 .remove = request->remove,
-	                                 .existing = request->existing,
-	                                 .uid = is_remote ? 0 : request->uid,
-	                                 .gid = is_remote ? 0 : request->gid,
-	                                 .base_revision = request->base_revision,
-	                                 .above = above,
-	                                 .above_count = import != NULL ? import->n_above : 0,
-	                                 .leaves_leased = import != NULL && import->leaves_leased,
-	                                 .keeps_attributes = import != NULL && import->keeps_attributes,
-	                                 .part = import != NULL ? &planned->part : NULL};
-	err = tree_apply(&planned->tree, &asked);
+	struct tree_apply asked = {.wants = wants,
+	                           .count = request->n_files,
+	                           .remove = request->remove,
+	                           .existing = request->existing,
+	                           .uid = is_remote ? 0 : request->uid,
+	                           .gid = is_remote ? 0 : request->gid,
+	                           .base_revision = request->base_revision,
+	                           .above = above,
+	                           .above_count = import != NULL ? import->n_above : 0,
+	                           .leaves_leased = import != NULL && import->leaves_leased,
+	                           .keeps_attributes = import != NULL && import->keeps_attributes,
+	                           .part = import != NULL ? &planned->part : NULL};
+	err = import != NULL ? import_list_removed(call, import, &asked) : ERR_OK;
+	if (err == ERR_OK)
+		err = tree_apply(&planned->tree, &asked);
 	if (err == ERR_OK)
 		err = planned_check_shown(&planned->tree, request->shown);
 	return planned_finish(call, err, request->dry_run, ret_command);

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/memory.h"
+#include "base/tls/private.h"
 
 enum { PEM_BLOCK_BYTES_MAX = 16 << 10, PEM_NAME_BYTES_MAX = 256 };
 #define PEM_BEGIN "-----BEGIN "
@@ -30,6 +32,8 @@ static bool pem_decode(const char *label, const unsigned char *data, long size, 
 	if (certificate != NULL)
 		X509_NAME_oneline(X509_get_issuer_name(certificate), issuer, sizeof issuer);
 	item->issuer = arena_dup_string(arena, bytes_of_string(issuer));
+	AUTO_FREE char *name = certificate != NULL ? names_find_common(certificate) : NULL;
+	item->name = arena_dup_string(arena, bytes_of_string(name ?: ""));
 	bool is_read = pem_describe(certificate != NULL ? X509_get0_pubkey(certificate) : key, arena, item);
 	X509_free(certificate);
 	EVP_PKEY_free(key);

@@ -11,6 +11,7 @@ struct pem_item {
 	bool is_private;         /* a key; else a certificate */
 	struct bytes public_key; /* SubjectPublicKeyInfo: the same for a key and its certificate */
 	const char *issuer;      /* of a certificate: "/CN=..." */
+	const char *name;        /* A certificate's own common name. It can be empty. */
 };
 
 /* The next one, in the arena. Moves *rest behind it. False: there are no more. Keys with a password are skipped. */

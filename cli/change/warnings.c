@@ -11,7 +11,9 @@
 
 static void warn_of_readers(const struct change *change, const struct planned_file *file)
 {
-	const char *readers = file->now != NULL ? readers_gained(file->now, file->wanted, change->arena) : NULL;
+	const char *readers =
+	    file->now != NULL ? readers_gained(&PERMISSIONS_OF(file->now), &PERMISSIONS_OF(file->wanted), change->arena)
+	                      : NULL;
 	if (readers == NULL)
 		return;
 	uint32_t before = file->now->mode & ALLPERMS, after = file->wanted->mode & ALLPERMS;

@@ -50,7 +50,7 @@ static enum cli_exit arguments_resolve_account(const struct command *command, st
 bool arguments_begin_with_edit(const struct command *command, const struct invocation *invocation)
 {
 	return command->arguments[0].follows_edit && invocation->edit == NULL && invocation->argument_count == 1 &&
-	       fnmatch("+([0-9])?(-+([0-9]))", invocation->arguments[0], FNM_EXTMATCH) == 0;
+	       fnmatch("+([0-9])?(@(-|..|...)+([0-9]))", invocation->arguments[0], FNM_EXTMATCH) == 0;
 }
 
 void arguments_take_edit(struct invocation *invocation)

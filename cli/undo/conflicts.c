@@ -2,21 +2,16 @@
 #include "cli/undo/conflicts.h"
 
 #include <inttypes.h>
-#include <sys/param.h>
-#include <sys/stat.h>
 
 #include "base/proto.h"
 #include "cli/common/authors.h"
-#include "cli/history/content.h"
-#include "cli/undo/merge.h"
 #include "cli/history/show_edits.h"
-#include "client/node/client.h"
+#include "cli/undo/access.h"
+#include "cli/undo/exposure.h"
+#include "client/local/synced.h"
 #include "client/terminal/table.h"
 
-enum { CONFLICTS_NAMED_MAX = 20, CONFLICTS_LATER_CHANGES_MAX = 1000 };
-
-/* Who besides the owner may read a file or enter a directory. */
-enum audience { AUDIENCE_NOBODY, AUDIENCE_GROUP, AUDIENCE_ALL };
+enum { CONFLICTS_NAMED_MAX = 20 };
 
 static bool is_added(const struct revert_file *file)
 {
@@ -93,93 +88,62 @@ static void conflicts_check_membership(const struct revert *revert, struct rever
 		file->conflict = "would be a group membership of a user who does not exist";
 }
 
-/* ---- secrets ---- */
+/* ---- all files ---- */
 
-static enum audience version_audience(const struct file_version *version)
+static enum cli_exit conflicts_find(const struct revert *revert)
 {
-	uint32_t mode = version->entry->mode, right = S_ISDIR(mode) ? S_IXOTH : S_IROTH;
-	if (mode == 0 || (mode & right) != 0)
-		return AUDIENCE_ALL;
-	return (mode & (right << 3)) != 0 ? AUDIENCE_GROUP : AUDIENCE_NOBODY;
-}
-
-bool conflicts_opens(const struct revert_file *file)
-{
-	const struct file_version *now = &(file->moved_from ?: file)->now;
-	if (!file_exists(now) || !file_exists(&file->wanted))
-		return false;
-	enum audience current = version_audience(now), wanted = version_audience(&file->wanted);
-	return wanted > current ||
-	       (wanted == AUDIENCE_GROUP && current == AUDIENCE_GROUP && !file_has_same_acl(now, &file->wanted));
-}
-
-/* A file also gains readers if a directory above it is opened, or if it moves out of a private directory. */
-static bool conflicts_widens_audience(const struct revert_file *file)
-{
-	enum audience current = AUDIENCE_ALL, wanted = AUDIENCE_ALL;
-	bool opens_any = false;
-	for (const struct revert_file *step = file->moved_from ?: file; step != NULL; step = step->parent)
-		current = MIN(current, version_audience(&step->now));
-	for (const struct revert_file *step = file; step != NULL; step = step->parent) {
-		wanted = MIN(wanted, version_audience(&step->wanted));
-		opens_any |= conflicts_opens(step);
+	struct revert_file *end = revert->files + revert->count;
+	for (struct revert_file *file = revert->files; file < end; file++) {
+		if (!file_exists(&file->wanted))
+			continue;
+		TRY_EXIT(conflicts_check_name(revert, file));
+		conflicts_check_membership(revert, file);
 	}
-	return conflicts_opens(file) || wanted > current || (opens_any && wanted != AUDIENCE_NOBODY);
-}
-
-/* Somebody may have stored a secret in a file because the edit had made it private. */
-static enum cli_exit conflicts_check_secret(const struct revert *revert, struct revert_file *file)
-{
-	struct revert_file *current = file->moved_from ?: file;
-	struct file_version then;
-	if (!S_ISREG(file->wanted.entry->mode) || current->now.entry->revision < revert->edit.first ||
-	    !conflicts_widens_audience(file))
-		return EXIT_OK;
-	TRY_EXIT(revert_load(revert, file));
-	TRY_EXIT(revert_read_version(revert, file->key, revert->edit.first - 1, &then));
-	if (!file_exists(&then) || !file_has_same_content(&then, &file->wanted))
-		current->conflict = "has later content that would become readable by its group or by others";
-	return EXIT_OK;
-}
-
-/* ---- revocations ---- */
-
-static enum cli_exit conflicts_find_revocation(const struct revert *revert, struct revert_file *file)
-{
-	Etcfs__Control__LogRequest request = {.base = PROTO_BASE(etcfs__control__log_request),
-	                                      .path = proto_data(file->key),
-	                                      .before = revert->revision + 1,
-	                                      .limit = 1,
-	                                      .seeks = true,
-	                                      .details = true};
-	for (size_t count = 0; request.before > revert->edit.last + 1 && file->conflict == NULL; count++) {
-		AUTO_ARENA struct arena arena = {0};
-		const Etcfs__Control__LogResponse *page;
-		TRY_EXIT(client_ask(revert->invocation, "log", &request.base, &arena, &page));
-		bool is_later = page->n_changes != 0 && page->changes[0]->revision > revert->edit.last;
-		const struct file_version replaced = {.entry = is_later ? page->changes[0]->events[0]->before : NULL};
-		if (file_exists(&replaced) && file_has_same_content(&replaced, &file->wanted))
-			file->conflict = "was put back later and then changed again, perhaps to revoke access";
-		else if (count == CONFLICTS_LATER_CHANGES_MAX)
-			file->conflict = "has too many later changes to check them for a revocation";
-		request.before = page->next;
+	for (struct revert_file *file = revert->files; file < end; file++) {
+		TRY_EXIT(access_check(revert, file));
+		if (file_exists(&file->wanted))
+			TRY_EXIT(exposure_check(revert, file));
 	}
 	return EXIT_OK;
 }
 
-/* An SSH key that the edit removed by mistake may have been put back, and then revoked on purpose. The file then looks
- * as if nobody had touched it since the edit, so only its history shows the revocation. */
-static enum cli_exit conflicts_check_revocation(const struct revert *revert, struct revert_file *file)
+/* Half of a rename, or of a change to access rules, could leave a state that nobody has ever approved. */
+static enum cli_exit conflicts_is_ordinary(const struct revert *revert, const struct revert_file *file, bool *ret_is)
 {
-	AUTO_ARENA struct arena arena = {0};
-	struct bytes text;
-	if (revert->edit.last == revert->revision || !revert_changes(file) || !S_ISREG(file->wanted.entry->mode))
+	bool is_access = true;
+	if (file->edited.entry != NULL && !file->is_renamed && scope_trim(file->key).size == file->key.size)
+		TRY_EXIT(access_is_held(revert, file, &is_access));
+	*ret_is = !is_access;
+	return EXIT_OK;
+}
+
+/* Plans to leave the files with conflicts as they are, if all of them are ordinary. That must not cause conflicts of
+ * its own, as it does if the undo removes or opens the directory of such a file. */
+static enum cli_exit conflicts_leave_out(struct revert *revert)
+{
+	const char **found = arena_zero(revert->arena, revert->count, sizeof *found);
+	bool has_conflicts = false, has_rest = false, is_possible = true;
+	for (size_t at = 0; at < revert->count && is_possible; at++) {
+		found[at] = revert->files[at].conflict;
+		has_conflicts |= found[at] != NULL;
+		has_rest |= found[at] == NULL && revert_changes(&revert->files[at]);
+		if (found[at] != NULL)
+			TRY_EXIT(conflicts_is_ordinary(revert, &revert->files[at], &is_possible));
+	}
+	if (!is_possible || !has_conflicts || !has_rest)
 		return EXIT_OK;
-	if (file_exists(&file->now) &&
-	    (file->now.entry->revision <= revert->edit.last || file_has_same_content(&file->now, &file->wanted)))
-		return EXIT_OK;
-	TRY_EXIT(content_read(revert->invocation, &file->wanted, &arena, &text));
-	return merge_is_access_file(file->key, text) ? conflicts_find_revocation(revert, file) : EXIT_OK;
+	for (size_t at = 0; at < revert->count; at++) {
+		if (found[at] != NULL)
+			revert->files[at].wanted = revert->files[at].now;
+		revert->files[at].conflict = NULL;
+	}
+	TRY_EXIT(conflicts_find(revert));
+	for (size_t at = 0; at < revert->count; at++) {
+		is_possible &= revert->files[at].conflict == NULL;
+		revert->files[at].conflict = found[at] ?: revert->files[at].conflict;
+	}
+	revert->is_partial = is_possible;
+	return EXIT_OK;
 }
 
 /* ---- the report ---- */
@@ -187,11 +151,13 @@ static enum cli_exit conflicts_check_revocation(const struct revert *revert, str
 static enum cli_exit conflicts_report(const struct revert *revert)
 {
 	struct arena *arena = revert->arena;
+	const char *first = NULL;
 	size_t count = 0;
 	for (size_t at = 0; at < revert->count; at++) {
 		const struct revert_file *file = &revert->files[at];
 		if (file->conflict == NULL || ++count > CONFLICTS_NAMED_MAX)
 			continue;
+		first = first ?: synced_quote(table_escape(file->key, 0, arena), arena);
 		Etcfs__Control__PlannedChange change = {.key = proto_data(file->key)}, *changes = &change;
 		const struct authors_query query = {.path = file->key,
 		                                    .after = revert->edit.first,
@@ -207,28 +173,24 @@ static enum cli_exit conflicts_report(const struct revert *revert)
 		return EXIT_OK;
 	if (count > CONFLICTS_NAMED_MAX)
 		command_fail(EXIT_FAILED, "and %zu more conflicts", count - CONFLICTS_NAMED_MAX);
+	if (revert->is_partial)
+		return EXIT_OK;
 	command_fail(
 	    EXIT_FAILED,
 	    "nothing was changed. Edit the files by hand, undo the later edits first, or use one of these commands:");
 	fprintf(stderr,
-	        "  to see the later edits:           etcfs log -p FILE\n"
+	        "  to see the later edits:           etcfs log -p %s\n"
 	        "  to undo a part without conflicts: etcfs undo --edit %s PATH\n"
-	        "  to discard the later edits too:   etcfs restore --at %" PRId64 " FILE\n"
+	        "  to discard the later edits too:   etcfs restore --at %" PRId64 " %s\n"
 	        "Look at the later edits before you discard them: one of them may have revoked somebody's access.\n",
-	        edit_name(&revert->edit, arena), revert->edit.first - 1);
+	        first, edit_name(&revert->edit, arena), revert->edit.first - 1, first);
 	return EXIT_FAILED;
 }
 
-enum cli_exit conflicts_check(const struct revert *revert)
+enum cli_exit conflicts_check(struct revert *revert)
 {
-	for (size_t at = 0; at < revert->count; at++) {
-		struct revert_file *file = &revert->files[at];
-		if (!file_exists(&file->wanted))
-			continue;
-		TRY_EXIT(conflicts_check_name(revert, file));
-		TRY_EXIT(conflicts_check_secret(revert, file));
-		TRY_EXIT(conflicts_check_revocation(revert, file));
-		conflicts_check_membership(revert, file);
-	}
+	TRY_EXIT(conflicts_find(revert));
+	if (revert_is_attended(revert))
+		TRY_EXIT(conflicts_leave_out(revert));
 	return conflicts_report(revert);
 }

@@ -4,7 +4,6 @@
 
 #include "cli/undo/revert.h"
 
-/* Call this after revert_plan(). If the plan has conflicts, it names the files and their later authors, and fails. */
-enum cli_exit conflicts_check(const struct revert *revert) MUST_USE;
-/* Whether the plan lets the group or others enter this directory, or read this file, who now cannot. */
-bool conflicts_opens(const struct revert_file *file);
+/* Call this after revert_plan(). If the plan has conflicts, it names the files and their later authors. It then fails,
+ * unless a person is there to confirm the rest, and sets `is_partial`. */
+enum cli_exit conflicts_check(struct revert *revert) MUST_USE;

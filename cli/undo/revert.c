@@ -12,12 +12,18 @@
 #include "cli/history/file_role.h"
 #include "cli/undo/merge.h"
 #include "client/node/client.h"
+#include "client/terminal/terminal.h"
 
 static Etcfs__Control__FileDetails bare_details = {.base = PROTO_BASE(etcfs__control__file_details), .bare = true};
 static const Etcfs__Control__TreeEntry implicit_directory = {.base = PROTO_BASE(etcfs__control__tree_entry),
                                                              .mode = S_IFDIR | 0755,
                                                              .time = (char *)"",
                                                              .details = &bare_details};
+
+bool revert_is_attended(const struct revert *revert)
+{
+	return terminal_has_person() && !revert->invocation->yes && !revert->invocation->json;
+}
 
 static bool version_is_leased(const struct file_version *version)
 {
@@ -96,16 +102,42 @@ static void revert_sort(struct revert *revert)
 	revert->count = count;
 }
 
-/* The table has the edit's keys so far. This adds the others, and the current versions of all. */
-static enum cli_exit revert_read_present(struct revert *revert)
+/* A directory that the edit has changed affects everything in it, and so does that of the accounts, whose keys depend
+ * on each other. Any other key matters only if it has the name of one of the edit's files. */
+static enum cli_exit revert_add_related(struct revert *revert, const struct tree_keys *edited, const char *when)
 {
-	struct tree_listing listing;
-	struct bytes previous = BYTES_NONE;
-	TRY_EXIT(tree_list(revert->invocation, arena_dup_string(revert->arena, revert->top),
-	                   arena_format(revert->arena, "%" PRId64, revert->revision), revert->arena, &listing));
-	for (size_t at = 0; at < listing.count; at++)
-		revert_add_key(revert, proto_bytes(listing.entries[at]->key), &previous);
+	struct bytes previous = BYTES_NONE, listed = BYTES_NONE;
+	for (const struct bytes *key = edited->all; key < edited->all + edited->count; key++) {
+		revert_add_key(revert, *key, &previous);
+		const char *name = arena_dup_string(revert->arena, scope_trim(*key));
+		struct tree_listing listing = {0};
+		if (listed.size != 0 && bytes_have_prefix(*key, listed))
+			continue;
+		if (strlen(name) == key->size) {
+			revert_add_key(revert, bytes_of_string(arena_format(revert->arena, "%s/", name)), &previous);
+			continue;
+		}
+		listed = *key;
+		TRY_EXIT(tree_list(revert->invocation, name[0] != '\0' ? name : "/", when, revert->arena, &listing));
+		for (size_t at = 0; at < listing.count; at++)
+			revert_add_key(revert, proto_bytes(listing.entries[at]->key), &previous);
+	}
 	revert_sort(revert);
+	return EXIT_OK;
+}
+
+/* Builds the table, with the current versions. */
+static enum cli_exit revert_read_present(struct revert *revert, const struct tree_keys *edited)
+{
+	const char *when = arena_format(revert->arena, "%" PRId64, revert->revision);
+	struct tree_listing listing;
+	TRY_EXIT(revert_add_related(revert, edited, when));
+	struct tree_keys keys = {.path = arena_dup_string(revert->arena, revert->top),
+	                         .all = arena_zero(revert->arena, revert->count, sizeof *keys.all)};
+	for (size_t at = 0; at < revert->count; at++)
+		if (scope_holds(revert->top, revert->files[at].key))
+			keys.all[keys.count++] = revert->files[at].key;
+	TRY_EXIT(tree_list_some(revert->invocation, &keys, when, revert->arena, &listing));
 	for (struct revert_file *file = revert->files; file < revert->files + revert->count; file++) {
 		const Etcfs__Control__TreeEntry *entry = tree_find(&listing, file->key);
 		if (entry != NULL)
@@ -215,10 +247,14 @@ static bool part_spares(const struct net *part, const struct net_file *file)
 static enum cli_exit revert_part(const struct revert *revert, const struct net *part)
 {
 	for (const struct net_file *edited = part->files; edited < part->files + part->count; edited++) {
-		if (!revert_covers(revert, edited) ||
-		    (edited->renamed_to != NULL && revert_covers(revert, edited->renamed_to)))
+		if (!revert_covers(revert, edited))
 			continue;
 		struct revert_file *file = revert_find(revert, edited->key);
+		file->then = edited->before;
+		file->edited = edited->after;
+		file->is_renamed |= edited->renamed_to != NULL || edited->renamed_from != NULL;
+		if (edited->renamed_to != NULL && revert_covers(revert, edited->renamed_to))
+			continue;
 		TRY_EXIT(revert_load_edited(revert, edited, file));
 		if (edited->renamed_from != NULL && revert_covers(revert, edited->renamed_from)) {
 			TRY_EXIT(revert_rename(revert, edited, file));
@@ -257,24 +293,38 @@ static struct net *revert_divide(const struct revert *revert, size_t *ret_count)
 	return parts;
 }
 
+static void revert_note_key(struct tree_keys *keys, struct bytes key, struct arena *arena)
+{
+	keys->all = arena_more(arena, keys->all, keys->count, sizeof key);
+	keys->all[keys->count++] = key;
+}
+
 enum cli_exit revert_plan(struct revert *revert)
 {
+	struct bytes accounts =
+	    bytes_of_string(arena_format(revert->arena, "%s/", arena_dup_string(revert->arena, revert->accounts)));
 	size_t count;
 	const struct net *parts = revert_divide(revert, &count);
-	struct bytes previous = BYTES_NONE;
+	struct tree_keys edited = {0};
 	for (const struct net *part = parts; part < parts + count; part++) {
 		for (const struct net_file *file = part->files; file < part->files + part->count; file++) {
 			if (!revert_covers(revert, file))
 				continue;
-			revert->top = key_common_path(revert->count != 0 ? revert->top : file->key, file->key);
-			revert_add_key(revert, file->key, &previous);
+			revert->top = key_common_path(edited.count != 0 ? revert->top : file->key, file->key);
+			revert_note_key(&edited, file->key, revert->arena);
+			if (scope_holds(revert->accounts, file->key))
+				revert_note_key(&edited, accounts, revert->arena);
 		}
 	}
-	if (revert->count == 0)
+	if (edited.count == 0)
 		return EXIT_OK;
-	if (scope_holds(revert->accounts, revert->top)) /* The keys of an account depend on each other. */
+	if (scope_holds(revert->accounts, revert->top))
 		revert->top = revert->accounts;
-	TRY_EXIT(revert_read_present(revert));
+	qsort(edited.all, edited.count, sizeof *edited.all, key_order);
+	revert->others_until = revert->revision;
+	for (size_t at = revert->edit.count; at-- > 0 && revert->edit.changes[at]->revision == revert->others_until;)
+		revert->others_until--;
+	TRY_EXIT(revert_read_present(revert, &edited));
 	for (size_t at = 0; at < count; at++)
 		TRY_EXIT(revert_part(revert, &parts[at]));
 	for (struct revert_file *file = revert->files; file < revert->files + revert->count; file++) {

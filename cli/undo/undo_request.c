@@ -7,9 +7,9 @@
 #include "base/map.h"
 #include "base/proto.h"
 #include "cli/change/plan.h"
-#include "cli/undo/conflicts.h"
 #include "cli/history/content.h"
 #include "cli/local/local.h"
+#include "cli/undo/exposure.h"
 
 struct building {
 	const struct revert *revert;
@@ -84,7 +84,7 @@ static void building_add_conditions(struct building *building, const struct reve
 	bool is_removed = file_exists(&file->now) && !file_exists(&file->wanted);
 	if (is_removed && file->parent != NULL && !file_exists(&file->parent->wanted))
 		return;
-	if (S_ISDIR(file->now.entry->mode) && (is_removed || conflicts_opens(file)))
+	if (S_ISDIR(file->now.entry->mode) && (is_removed || exposure_opens(file)))
 		keys_add(&shown->directories, &shown->n_directories, file->key, arena);
 	else if (file->is_moved_away || (file->is_required && !revert_changes(file)))
 		keys_add(&shown->keys, &shown->n_keys, file->key, arena);

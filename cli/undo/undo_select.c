@@ -4,9 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
-#include "base/login_user.h"
 #include "base/proto.h"
 #include "cli/change/change.h"
 #include "cli/common/authors.h"
@@ -30,10 +28,10 @@ enum cli_exit undo_parse_range(const char *text, struct edit *edit)
 	edit->first = strtoll(text, &rest, 10);
 	edit->last = *rest == '-' ? strtoll(rest + 1, &rest, 10) : edit->first;
 	if (*rest != '\0' || edit->first <= 0 || edit->first > edit->last)
-		return command_fail(
-		    EXIT_USAGE,
-		    "invalid --edit '%s'; expected a range of revisions from 'etcfs log' (41-56), or a single revision",
-		    text);
+		return command_fail(EXIT_USAGE,
+		                    "invalid --edit '%s'; expected a range of revisions with a hyphen, as in 'etcfs "
+		                    "log' (41-56), or a single revision",
+		                    text);
 	return EXIT_OK;
 }
 
@@ -42,14 +40,13 @@ static const char *path_quote(struct bytes path, struct arena *arena)
 	return path.size != 0 ? synced_quote(arena_dup_string(arena, path), arena) : "/";
 }
 
-/* A save that has changed nothing still counts, or a script that undoes its own save could take back somebody's older
- * edit. The times of directories do not count, because an import sets them in an extra revision. */
+/* For a script, a save that has changed nothing still counts, or it could take back an older edit instead of its own.
+ * The times of directories never count, because an import sets them in an extra revision. */
 static bool select_is_wanted(const struct revert *revert, const struct net *net)
 {
-	bool wants_any_role = file_role_of(revert->path) != FILE_ORDINARY;
+	bool wants_any_role = file_role_of(revert->path) != FILE_ORDINARY, is_attended = revert_is_attended(revert);
 	for (const struct net_file *file = net->files; file < net->files + net->count; file++) {
-		if (file_exists(&file->after) && S_ISDIR(file->after.entry->mode) &&
-		    file_is_same(&file->before, &file->after))
+		if (file_is_same(&file->before, &file->after) && (is_attended || S_ISDIR(file->after.entry->mode)))
 			continue;
 		if (revert_may_change(revert, file) && (wants_any_role || file_role_of(file->key) == FILE_ORDINARY))
 			return true;
@@ -205,23 +202,17 @@ enum cli_exit undo_warn_of_fragment(const struct revert *revert)
 	    edit_name(&revert->edit, revert->arena), whole, whole);
 }
 
-static bool change_is_callers(const Etcfs__Control__Change *change, const char *node)
+static bool select_is_own(const struct revert *revert, const Etcfs__Control__Change *change)
 {
-	uint32_t login = change->login != NULL ? change->login->uid : 0;
-	return strcmp(change->node, node) == 0 && change->author != NULL && change->author->uid == geteuid() &&
-	       login == login_user_of(getpid()).uid;
+	return caller_has_made(&revert->caller, change) && strcmp(change->node, revert->caller.node) == 0;
 }
 
 /* Finds the caller's last edit on this node. Its count is 0 if that is the selected one, or is not a recent one. */
 static enum cli_exit select_find_own(const struct revert *revert, struct edit_reader *reader, struct edit *ret_edit)
 {
-	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
-	const Etcfs__Control__StatusResponse *node;
 	*ret_edit = (struct edit){0};
-	if (revert->invocation->edit != NULL || client_is_remote(revert->invocation))
-		return EXIT_OK;
-	TRY_EXIT(client_ask(revert->invocation, "status", &request.base, revert->arena, &node));
-	if (change_is_callers(revert->edit.changes[0], node->name))
+	if (revert->invocation->edit != NULL || revert->caller.node == NULL ||
+	    select_is_own(revert, revert->edit.changes[0]))
 		return EXIT_OK;
 	reader->request.before = revert->revision + 1;
 	for (size_t count = 0; count < RECENT_EDITS && ret_edit->count == 0; count++) {
@@ -231,7 +222,7 @@ static enum cli_exit select_find_own(const struct revert *revert, struct edit_re
 		if (edit.count == 0)
 			break;
 		const struct net net = net_of(edit.changes, edit.count, &arena);
-		if (change_is_callers(edit.changes[0], node->name) && select_is_wanted(revert, &net))
+		if (select_is_own(revert, edit.changes[0]) && select_is_wanted(revert, &net))
 			*ret_edit = edit;
 	}
 	return EXIT_OK;

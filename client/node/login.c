@@ -127,3 +127,8 @@ enum cli_exit login_token(const struct invocation *invocation, const struct remo
 		*ret_token = login.token;
 	return status;
 }
+
+const char *login_name(void)
+{
+	return login.token != NULL && login.token[0] != '\0' ? login.name : NULL;
+}

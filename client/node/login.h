@@ -11,3 +11,5 @@
  * that is 0. */
 enum cli_exit login_token(const struct invocation *invocation, const struct remote *remote, uint32_t timeout_ms,
                           bool *lost, const char **ret_token) MUST_USE;
+/* The user who has logged in, or NULL. */
+const char *login_name(void);

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <stdlib.h>
+
+#include "base/problem.h"
 #include "store/subtree/match.h"
 #include "store/subtree/synced_key.h"
 
@@ -296,6 +299,46 @@ static enum err apply_look(struct tree_plan *plan, const struct tree_apply *aske
 	return ERR_OK;
 }
 
+static int apply_order_records(const void *left, const void *right)
+{
+	return bytes_compare(((const struct kv_record *)left)->key, ((const struct kv_record *)right)->key);
+}
+
+/* Adds the records of the keys to remove to those of the wanted ones. A directory is read with everything in it,
+ * because it has to stay if it contains any other key. */
+static enum err apply_look_removed(struct tree_plan *plan, const struct tree_apply *asked, struct tree_records *now)
+{
+	struct tree_records all = {0}, found = *now;
+	struct bytes directory = BYTES_NONE;
+	for (size_t at = 0; at <= asked->removed_count && all.count <= TREE_KEYS_MAX; at++) {
+		for (size_t each = 0; each < found.count; each++) {
+			all.records = arena_more(plan->arena, all.records, all.count, sizeof *all.records);
+			all.records[all.count++] = found.records[each];
+		}
+		found.count = 0;
+		struct bytes key = at < asked->removed_count ? asked->removed[at] : BYTES_NONE;
+		if (key.size == 0 || (directory.size != 0 && bytes_have_prefix(key, directory)))
+			continue;
+		struct tree_range range = {
+		    .path = key, .until = key, .revision = kv_view_revision(plan->view), .max = TREE_KEYS_MAX + 1};
+		if (tree_is_directory(key)) {
+			directory = key;
+			range.path = range.after = bytes_of(key.data, key.size - 1);
+			range.until = BYTES_NONE;
+		}
+		TRY(tree_read(plan->view, &range, plan->arena, &found));
+	}
+	if (all.count > TREE_KEYS_MAX)
+		return tree_fail(plan, ERR_LIMIT, "the directory in the cluster has more than %d files", TREE_KEYS_MAX);
+	if (all.count != 0)
+		qsort(all.records, all.count, sizeof *all.records, apply_order_records);
+	*now = (struct tree_records){all.records, 0};
+	for (size_t at = 0; at < all.count; at++)
+		if (at == 0 || !bytes_equal(all.records[at].key, now->records[now->count - 1].key))
+			now->records[now->count++] = all.records[at];
+	return ERR_OK;
+}
+
 static enum err apply_read(struct tree_plan *plan, const struct tree_apply *asked, struct tree_records *ret_now)
 {
 	const struct tree_part *part = asked->part;
@@ -306,6 +349,10 @@ static enum err apply_read(struct tree_plan *plan, const struct tree_apply *aske
 	                           .argument = plan->argument};
 	if (part && !asked->remove)
 		return apply_look(plan, asked, ret_now);
+	if (asked->removed_count != 0) {
+		TRY(apply_look(plan, asked, ret_now));
+		return apply_look_removed(plan, asked, ret_now);
+	}
 	if (part)
 		range.after = part->after;
 	if (part && !part->is_last && asked->count != 0)
@@ -322,6 +369,7 @@ static enum err apply_wanted(struct tree_plan *plan, const struct tree_apply *wh
 	struct tree_match match = {.remove = asked->remove,
 	                           .leaves_leased = asked->leaves_leased,
 	                           .keeps_attributes = asked->keeps_attributes,
+	                           .is_partial = asked->removed_count != 0,
 	                           .wanted_count = asked->count,
 	                           .part = asked->part,
 	                           .make = apply_make,

@@ -65,6 +65,7 @@ static struct bytes match_unwanted(const struct tree_plan *plan, const struct tr
 	for (size_t size = plan->path.size + 1; size <= key.size; size++) {
 		struct bytes above = bytes_of(key.data, size);
 		if (tree_is_directory(above) && !match_is_earlier(match, above) &&
+		    !(match->is_partial && plan->spares(plan->argument, above)) &&
 		    !tree_has_prefix(match->wanted, match->wanted_count, above) &&
 		    !tree_has_prefix(kept->keys, kept->count, above))
 			return above;

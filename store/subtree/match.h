@@ -34,7 +34,8 @@ struct tree_match {
 	size_t wanted_count;
 	struct tree_part *part;                       /* see tree_apply */
 	bool remove, leaves_leased, keeps_attributes; /* the same */
-	bool keeps_transient;                         /* such keys are not deleted either */
+	bool is_partial;      /* `now` has all keys of a directory only if that is not spared. */
+	bool keeps_transient; /* such keys are not deleted either */
 	tree_make make;
 	void *argument;
 };

@@ -125,6 +125,15 @@ static enum err plan_guard_new(struct tree_plan *plan, struct bytes key)
 	enum err err = plan_guard_parent(plan, key);
 	if (err != ERR_OK || plan->parent_is_new)
 		return err;
+	/* Old versions must come back in one revision, whose number of compares is limited too. One range covers the
+	 * key and a directory of its name. It is slower to check, and has a few other names, such as NAME.bak. */
+	if (plan->goes_back && !tree_is_directory(key)) {
+		tree_plan_compare(plan, (struct kv_compare){.target = KV_MOD,
+		                                            .result = KV_LESS,
+		                                            .range = {key, tree_with(key, '/' + 1, plan->arena)},
+		                                            .number = kv_view_revision(plan->view) + 1});
+		return ERR_OK;
+	}
 	tree_plan_guard(plan, key, KV_MOD, 0);
 	return plan_guard_sibling(plan, key);
 }

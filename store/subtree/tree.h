@@ -184,7 +184,11 @@ struct tree_apply {
 	/* Directories above the path, as they are made if they are missing. Others get mode 0755. */
 	const struct tree_want *above;
 	size_t above_count;
-	bool remove;            /* delete what is not wanted, except keys with a lease */
+	bool remove; /* delete what is not wanted, except keys with a lease */
+	/* If there are any, `remove` deletes no other keys, and no others are read. They are sorted. tree_plan.spares
+	 * must spare the rest. */
+	const struct bytes *removed;
+	size_t removed_count;
 	bool leaves_leased;     /* do not change those either */
 	bool keeps_attributes;  /* existing files and directories keep theirs, if none are wanted */
 	bool existing;          /* skip wanted directories that do not exist */

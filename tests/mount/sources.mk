@@ -80,6 +80,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/commands/test_own_mount.py \
 	tests/mount/commands/test_path_spellings.py \
 	tests/mount/commands/test_prompts.py \
+	tests/mount/commands/test_undo_histories.py \
 	tests/mount/commands/test_sandbox.py \
 	tests/mount/commands/test_service.py \
 	tests/mount/commands/test_waiting_commands.py \
@@ -134,7 +135,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/observers/test_voters.py
 # Tests that take minutes, search at random, or build a former release.
 MOUNT_TESTS_LONG = \
-	tests/mount/commands/test_log_edits_long.py \
+	tests/mount/commands/test_log_edits_long.py tests/mount/commands/test_undo_histories_long.sh \
 	tests/mount/commands/test_own_mount_long.py \
 	tests/mount/events/test_events_kept_long.py \
 	tests/mount/events/test_events_many.py \
@@ -199,7 +200,7 @@ ALONE_TESTS += $(MOUNT_TESTS_ALONE)
 EXHAUSTIVE_ALONE_TESTS += tests/mount/events/test_promise.py
 EXTRA_DIST += $(MOUNT_TESTS) $(MOUNT_TESTS_ALONE) $(MOUNT_TESTS_LONG)
 EXTRA_DIST += \
-	tests/mount/commands/edits.py \
+	tests/mount/commands/edits.py tests/mount/commands/undo_histories.py \
 	tests/mount/commands/sandbox.py \
 	tests/mount/commands/terminal.py \
 	tests/mount/events/promise/__init__.py \

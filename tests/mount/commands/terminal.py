@@ -15,8 +15,15 @@ def typed(node, *words, answer="", status=0, meanwhile=lambda: None, choice=""):
     """Returns everything that is shown. The answer is typed when the question appears. Without an answer, there must be
     no question. A list has one answer for each question. meanwhile() runs before each answer. The choice is typed
     if a numbered list is offered."""
+    ended, shown = converse([BUILDDIR / "etcfs", "--data-dir", node.data, *words], answer, meanwhile, choice)
+    expect(ended == status, f"etcfs {words} ended with {ended}:\n{shown}")
+    expect(bool(answer) == ("[y/N]" in shown), f"etcfs {words}:\n{shown}")
+    return shown
+
+
+def converse(command, answer, meanwhile=lambda: None, choice=""):
+    """As typed(), for any command. Returns its exit status and its output, and expects nothing of either."""
     here, there = pty.openpty()
-    command = [BUILDDIR / "etcfs", "--data-dir", node.data, *words]
     process = subprocess.Popen([str(word) for word in command], stdin=there, stdout=there, stderr=there,
                                env={**os.environ, "NO_COLOR": "1", "TERM": "xterm"})
     os.close(there)
@@ -29,13 +36,10 @@ def typed(node, *words, answer="", status=0, meanwhile=lambda: None, choice=""):
             if answer and shown.endswith((b"[y/N] ", b"[yes/no] ")):
                 meanwhile()
                 os.write(here, f"{next(answers)}\n".encode())
-        shown = shown.decode(errors="surrogateescape")
-        expect(process.wait(scaled(SECONDS)) == status, f"etcfs {words} ended with {process.returncode}:\n{shown}")
+        return process.wait(scaled(SECONDS)), shown.decode(errors="surrogateescape").replace("\r\n", "\n")
     finally:
         process.kill()
         os.close(here)
-    expect(bool(answer) == ("[y/N]" in shown), f"etcfs {words}:\n{shown}")
-    return shown.replace("\r\n", "\n")
 
 
 def _read(terminal):

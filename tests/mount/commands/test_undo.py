@@ -9,9 +9,9 @@ import random
 import re
 
 from edits import VIM, File, Team, differences, snapshot
-from lib.harness import expect, load, sh
+from lib.harness import BUILDDIR, expect, load, sh
 from lib.runner import run
-from lib.users import User
+from lib.users import User, logged_in
 from terminal import typed
 
 TREE = "for d in a b c; do mkdir $d; for f in $(seq 0 9); do seq -f line%g 20 >$d/$f; done; done; chmod 640 a/*"
@@ -40,6 +40,10 @@ def _expect_refused(team, words, *reasons, status=1):
     said = team.undo(*words, status=status).replace(f"{team.key}/", "")
     expect(all(reason in said for reason in reasons) and team.revision() == before, f"{reasons}: {said}")
     return said
+
+
+def _undo_on(node):
+    return f"'{BUILDDIR}/etcfs' --data-dir '{node.data}' undo --yes"
 
 
 def four_mistakes_are_undone_and_later_edits_stay(team):
@@ -76,6 +80,7 @@ def attributes_links_and_plain_keys_come_back(team):
 
 def a_conflict_changes_nothing(team):
     start = rf"{SMALL} sudoers authorized_keys shadow; printf '\0' | cat f - >binary; sed '5c ssh-rsa AAAA' f >keys"
+    start += "; install -g 5 -m 640 f shared"
     unmerged = [(f"sed -i 1d {name}", f"echo x >>{name}", f"{name} was changed later, and")
                 for name in ("sudoers", "authorized_keys", "shadow", "keys", "binary")]
     for mistake, later, reason in (
@@ -86,13 +91,17 @@ def a_conflict_changes_nothing(team):
             ("mv f new", "touch f", "f was created again"), ("rm f", "mkdir f", "f/ was created later"),
             ("chmod 666 f", "chmod 600 f", "f had its mode"), ("chmod 600 f", "echo secret >f", "f has later content"),
             ("chmod 700 sub", "echo secret >sub/new", "sub/new has later content"),
-            ("mkdir -m 700 safe; mv f safe", "echo secret >safe/f", "safe/f has later content")):
+            ("mkdir -m 700 safe; mv f safe", "echo secret >safe/f", "safe/f has later content"),
+            ("chgrp 6 shared", "echo secret >shared", "shared has later content"),
+            ("setfacl -m u:5:- f", "echo secret >f", "f has later content"),
+            ("echo public >shared", "chmod 644 shared", "shared would show its earlier content"),
+            ("cp authorized_keys sudoers.new", "rm sudoers.new", "sudoers.new was changed or removed")):
         team.begin(start)
         revisions = team.edit(f"{mistake}; echo bad >g")
         team.edit(later, node=2)
         _expect_refused(team, ["--edit", revisions], f"conflict: {reason}", " on n2 (revision", "etcfs restore --at")
     team.undo("--edit", revisions, f"{team.key}/g")
-    expect(load(team.top / "g").startswith("1\n") and not (team.top / "f").exists(), "a part can be undone")
+    expect(load(team.top / "g").startswith("1\n"), "a part can be undone")
 
 
 def a_range_means_its_first_author(team):
@@ -133,21 +142,98 @@ def a_new_file_goes_without_leaving_its_temporary_file(team):
 
 def a_link_is_not_silently_taken_for_its_target(team):
     team.begin("echo good >f; ln -s f link")
+    expect("warning" not in team.undo("--dry-run", f"{team.key}/link"), "the link has the newest edit")
     team.edit("echo bad >link")
-    for name in ("link", "f", ""):
-        said = team.undo("--dry-run", f"{team.key}/{name}")
-        expect(("the link itself" in said) == (name == "link"), said)
+    said = _expect_refused(team, [f"{team.key}/link"], "the link itself", "'etcfs undo f'", "add --edit")
+    expect("warning: this is an edit of the link" in typed(team[1], "undo", f"{team.key}/link", answer="n", status=1),
+           "a person is warned")
+    team.undo(*said.split("add ")[-1].split(), f"{team.key}/link")
+    expect(os.listdir(team.top) == ["f"], "the advised option undoes the edit of the link")
+
+
+def only_ones_own_undo_is_undone_without_a_range(team):
+    team.begin("echo good >f")
+    team.edit("echo bad >f")
+    for login, node, status, text in ((7001, 1, 0, "good"), (7002, 1, 1, "good"), (7001, 2, 0, "bad")):
+        said = sh(logged_in(login, f"{_undo_on(team[node])} -m {'x' * 4090} {team.key}"), status=status)
+        expect(load(team.top / "f") == f"{text}\n" and ("somebody else's undo" in said) == bool(status), said)
+
+
+def a_person_skips_a_save_that_changed_nothing(team):
+    team.begin("echo good >f")
+    team.edit(f"{VIM} -c s/good/bad/ -c w -c wq f")
+    _expect_refused(team, [team.key], "this edit has changed nothing", status=0)
+    typed(team[1], "undo", team.key, answer="y")
+    expect(load(team.top / "f") == "good\n", "the typo is undone")
 
 
 def a_key_that_was_put_back_and_then_revoked_stays_revoked(team):
-    for removal in ("rm keys", "sed -i /bert/d keys"):
+    repairs = None, "echo ssh-rsa AAAA bert >>keys"
+    for removal, repair in itertools.product(("rm keys", "sed -i /bert/d keys"), repairs):
         team.begin("printf 'ssh-rsa AAAA %s\\n' anna bert >keys")
         revisions = team.edit(removal)
         team.edit("echo unrelated >>keys")
         team.undo(team.key)
-        team.undo(revisions)
+        team.edit("[ ! -e keys ] || sed -i s/absent/x/ keys")
+        team.edit(repair) if repair else team.undo(revisions)
         team.edit(removal, node=2)
-        _expect_refused(team, [revisions], "keys was put back later", " on n2 (revision")
+        _expect_refused(team, [revisions], "keys was changed or removed later", " on n2 (revision")
+
+
+def undoing_a_chmod_does_not_excuse_the_edits_after_it(team):
+    team.begin("printf 'ssh-rsa AAAA %s\\n' anna bert >keys")
+    removal, chmod = team.edit("sed -i /bert/d keys"), team.edit("chmod 444 keys")
+    team.edit("echo ssh-rsa AAAA bert >>keys")
+    team.edit("sed -i /bert/d keys")
+    team.undo(chmod)
+    _expect_refused(team, [removal], "keys was changed or removed later")
+
+
+def a_person_can_undo_the_files_without_conflicts(team):
+    for mistake, later, is_partial in (("echo bad >f", "echo later >f", True), ("echo 1 >new", "echo 2 >new", True),
+                                       ("echo bad >sudoers", "echo later >sudoers", False),
+                                       ("mv f new", "touch f", False),
+                                       ("mkdir new; touch new/f", "echo 2 >new/f", False),
+                                       ("chmod 700 sub; echo bad >sub/h", "echo secret >sub/h", False)):
+        team.begin(f"{SMALL} sudoers")
+        good = load(team.top / "g")
+        revisions = team.edit(f"{mistake}; echo bad >g")
+        team.edit(later, node=2)
+        wanted = snapshot(team.top)
+        _expect_refused(team, [revisions], "conflict: ")
+        said = typed(team[1], "undo", revisions, answer="y" if is_partial else "", status=1)
+        if is_partial:
+            wanted["g"] = wanted["g"]._replace(content=good.encode())
+        expect("conflict: " in said, said)
+        team.expect_files(wanted, mistake)
+
+
+def the_log_advises_a_command_for_the_listed_files(team):
+    team.begin(SMALL)
+    revisions = team.edit("echo revoked >f; echo bad >sub/h")
+    advice = re.search("etcfs undo (.*)", typed(team[1], "log", f"{team.key}/sub"))[1]
+    team.undo(*advice.replace("N-M", revisions).split())
+    expect(load(team.top / "f") == "revoked\n" and load(team.top / "sub/h") != "bad\n", advice)
+
+
+def the_cost_follows_the_edit(team):
+    """Each new file needs guards, and a revision can have only 16,376 of them."""
+    source = team.folder / "many"
+    source.mkdir()
+    sh("seq 9000 | xargs touch", cwd=source)
+    team.begin(f"mkdir many a z; etcfs import --to $KEY/many {source}")
+
+    def count_calls():
+        return sh(f"strace -e trace=connect {_undo_on(team[1])} {team.edit('touch a/f z/f')}").count("connect(")
+    calls = count_calls()
+    expect(os.listdir(team.top / "a") == [] and len(os.listdir(team.top / "many")) == 9000, "only two files are gone")
+    team.begin("mkdir a z")
+    small = count_calls()
+    expect(calls <= small + 3, f"{calls} calls beside nine pages of other files, and {small} without them")
+    team.edit(f"etcfs import --to $KEY {source}")
+    team.edit(f"etcfs apply --delete --to $KEY {team.top / 'a'}")
+    team[1].etcfs("undo", "--yes", "--json", team.key, seconds=200)
+    expect(len(os.listdir(team.top)) == 9002, "9,000 files come back in an existing directory")
 
 
 def editors_files_and_leased_keys_are_left_alone(team):
@@ -240,6 +326,8 @@ def mistaken_commands_get_advice(team):
     _expect_refused(team, [], "specify a PATH", status=2)
     for text in ("0", "-3", "3-", "5-4", "3..4", "x"):
         _expect_refused(team, [f"--edit={text}"], "invalid --edit", status=2)
+    _expect_refused(team, ["3..4"], "with a hyphen", status=2)
+    expect("etcfs diff" in team[1].etcfs("log", "3-4", status=3), "the log names the command for a range")
     _expect_refused(team, ["--edit", "9" * 30], "in the future")
     _expect_refused(team, ["/never"], "no edit of /never", status=3)
     whole = team.edit("sed -i 1d f g")
@@ -309,8 +397,10 @@ if __name__ == "__main__":
         nothing_outside_the_path_changes, editors_files_and_leased_keys_are_left_alone, it_shows_the_edit_and_asks,
         an_edit_needs_no_option_unless_a_file_has_its_name, the_question_points_to_the_callers_own_edit,
         a_new_file_goes_without_leaving_its_temporary_file, a_link_is_not_silently_taken_for_its_target,
-        a_key_that_was_put_back_and_then_revoked_stays_revoked,
+        a_key_that_was_put_back_and_then_revoked_stays_revoked, undoing_a_chmod_does_not_excuse_the_edits_after_it,
+        only_ones_own_undo_is_undone_without_a_range, a_person_skips_a_save_that_changed_nothing,
+        a_person_can_undo_the_files_without_conflicts, the_log_advises_a_command_for_the_listed_files,
         it_commits_only_if_the_files_are_as_shown, other_questions_do_not_cover_later_changes_either,
         mistaken_commands_get_advice, random_edits_are_undone_exactly, a_partly_compacted_edit_is_refused,
-        needs=["vim.tiny", "setfacl", "setfattr"],
+        the_cost_follows_the_edit, needs=["vim.tiny", "setfacl", "setfattr", "strace"],
         essential=[four_mistakes_are_undone_and_later_edits_stay, it_shows_the_edit_and_asks])

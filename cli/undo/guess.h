@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Without a range, the newest edit is only a guess at what the user means. If there is a sign that this edit is a good
+ * one, it must not be undone on all machines unless somebody has looked at it. */
+#pragma once
+
+#include "cli/undo/revert.h"
+
+/* Fails with --yes if the guess is doubtful, and otherwise warns. */
+enum cli_exit guess_check(const struct revert *revert) MUST_USE;
