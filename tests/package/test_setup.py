@@ -17,7 +17,7 @@ import tempfile
 from pathlib import Path
 
 from lib.cluster import Ports, is_mounted
-from lib.harness import BUILDDIR, Skip, expect, load, save, scaled, sh, until
+from lib.harness import BUILDDIR, enter_namespace, expect, load, save, scaled, sh, until
 from lib.runner import after, run
 
 FAILED, USAGE = 1, 2
@@ -369,8 +369,6 @@ def this_machine_is_found_by_its_addresses(site):
     port = site.ports.take()
     address = f"127.0.0.1:{port}"
     words = f"--dry-run --dir {site.folder}/ca"
-    if list(Path("/usr/local/etc").glob("etcfsd.conf")) or Path("/var/lib/etcfs").exists():
-        raise Skip("this machine is a node of etcfs")
     said = site.setup(f"{words} n1=192.0.2.77 n2={address}")
     expect("would become the node n2" in said, f"its address is on this machine:\n{said}")
     expect("--name" in site.setup(f"{words} n1=127.0.0.1 n2={address}", USAGE), "two addresses of this machine")
@@ -466,8 +464,6 @@ def one_file_makes_all_observers_of_a_profile(site):
 
 @after(the_first_machine_makes_a_file_for_each_other_one)
 def the_file_of_a_relay_is_for_its_address(site):
-    if Path("/usr/local/etc/etcfsd.conf").exists() or Path("/var/lib/etcfs").exists():
-        raise Skip("this machine is a node of etcfs")
     site.machines[0].setup("--relay web --observe 192.0.2.1 far=192.0.2.77")
     expect("listen-observer-urls = https://192.0.2.77:2382" in load(site.folder / "etcfs-far.setup"), "the usual port")
     expect("with --name far" in site.setup("--dry-run etcfs-far.setup", FAILED), "this machine has another address")
@@ -522,6 +518,12 @@ def a_cluster_without_the_preset_is_warned_and_can_be_converted(site):
         expect_inherited(first, "q3=127.0.0.3", "q3")
 
 
+def _hide_own_node():
+    """Some cases run without --root. If this machine is a node, setup would refuse even the runner's empty files."""
+    enter_namespace("--mount")
+    sh("mount -t tmpfs tmpfs /var/lib && mount -t tmpfs tmpfs /usr/local/etc")
+
+
 if __name__ == "__main__":
     run(Site(), the_first_machine_makes_a_file_for_each_other_one, nothing_that_exists_is_replaced,
         a_repeated_command_changes_nothing, an_interrupted_setup_can_be_repeated,
@@ -533,4 +535,4 @@ if __name__ == "__main__":
         one_file_makes_all_observers_of_a_profile, the_file_of_a_relay_is_for_its_address, a_setup_file_can_be_piped,
         later_machines_inherit_the_preset, a_cluster_without_the_preset_is_warned_and_can_be_converted,
         a_machine_that_shows_its_copy_can_be_set_up_again, a_voter_that_is_down_keeps_its_name,
-        needs=["ip", "script", "setpriv", "strace", "unshare"])
+        needs=["ip", "script", "setpriv", "strace", "unshare"], prepare=_hide_own_node)

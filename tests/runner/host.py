@@ -101,9 +101,9 @@ def _publish_build(source):
 
 
 def _is_usable(source):
-    """Whether every user can enter the directory, also after /run has been replaced, and its path needs no quotes."""
+    """Whether every user can enter the directory, and its path needs no quotes. Tests replace /run and /var/lib."""
     is_public = all(folder.stat().st_mode & stat.S_IXOTH for folder in (source, *source.parents))
-    return is_public and not source.is_relative_to("/run") and PLAIN_PATH.fullmatch(str(source))
+    return is_public and not any(map(source.is_relative_to, ("/run", "/var"))) and PLAIN_PATH.fullmatch(str(source))
 
 
 @contextlib.contextmanager
