@@ -26,11 +26,14 @@ enum cli_exit change_make(struct change *change)
 		return EXIT_OK;
 	TRY_EXIT(change_ask(invocation, &question));
 
-	/* A person or a --check has approved this very plan. Any other script wants its files in place, whatever
-	 * somebody has saved a moment earlier. */
-	if (change->kind->guard != NULL && (change_asks_first(invocation) || invocation->checks[0] != NULL))
+	if (change->kind->guard != NULL && change_is_guarded(invocation))
 		change->kind->guard(change);
 	return change->kind->send(change, CHANGE_COMMIT);
+}
+
+bool change_is_guarded(const struct invocation *invocation)
+{
+	return change_asks_first(invocation) || invocation->checks[0] != NULL;
 }
 
 bool change_asks_first(const struct invocation *invocation)

@@ -58,7 +58,7 @@ struct change {
 	/* The command may set these. */
 	enum cli_exit (*show)(const struct change *change, struct change_question *ret_question);
 	void *context;
-	bool is_handwritten;         /* The user has edited the present files, so missing tags need no confirmation. */
+	bool is_handwritten; /* The user has seen the files in an editor, so missing tags need no confirmation. */
 	struct change_files present; /* The present files, if the command has them and its user may not list them. */
 
 	/* The plan sets these. */
@@ -82,6 +82,9 @@ struct change change_of_restore(const struct invocation *invocation, Etcfs__Cont
 /* Afterwards, `result` describes what was committed, or in a dry run what would have been. */
 enum cli_exit change_make(struct change *change) MUST_USE;
 
+/* Whether a person or a --check approves one particular plan. Any other script wants its files in place, whatever
+ * somebody has saved a moment earlier. */
+bool change_is_guarded(const struct invocation *invocation);
 /* Whether somebody is there to confirm a change, and has not done so in advance. */
 bool change_asks_first(const struct invocation *invocation);
 enum cli_exit change_ask(const struct invocation *invocation, const struct change_question *question) MUST_USE;
@@ -94,3 +97,6 @@ enum cli_exit change_find_revision(const struct invocation *invocation, struct a
                                    int64_t *ret_revision) MUST_USE;
 /* The condition that none of a request's files has changed since this revision. It is in the arena. */
 Etcfs__Control__Shown *change_unless_changed_since(int64_t revision, struct arena *arena);
+/* For a guard of a change in one revision: adds that condition, unless the command has set an earlier one. A --check
+ * may have read any file below the path, so then none of them may have changed. */
+void change_guard(const struct change *change, Etcfs__Control__Shown **shown);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "api/control/scope.h"
 #include "base/proto.h"
 #include "cli/change/change.h"
 #include "client/node/client.h"
@@ -30,11 +31,15 @@ enum cli_exit change_find_revision(const struct invocation *invocation, struct a
 	return EXIT_OK;
 }
 
-/* A command that has built its request from the cluster's files may have set an earlier condition, which stays. */
-static void request_guard(const struct change *change, Etcfs__Control__Shown **shown)
+void change_guard(const struct change *change, Etcfs__Control__Shown **shown)
 {
-	if (*shown == NULL)
-		*shown = change_unless_changed_since(change->planned_at, change->arena);
+	struct arena *arena = change->arena;
+	Etcfs__Control__Shown *guard = *shown = *shown ?: change_unless_changed_since(change->planned_at, arena);
+	if (change->invocation->checks[0] == NULL)
+		return;
+	const char *directory = arena_format(arena, "%s/", arena_dup_string(arena, scope_trim(change->path)));
+	guard->directories = arena_more(arena, guard->directories, guard->n_directories, sizeof *guard->directories);
+	guard->directories[guard->n_directories++] = proto_data(bytes_of_string(directory));
 }
 
 /* ---- apply and amend ---- */
@@ -54,12 +59,12 @@ static enum cli_exit apply_send(struct change *change, enum change_step step)
 	return request_send_files(change, "apply");
 }
 
-/* `base_revision` covers the whole path, which a check may have read. Old daemons ignore `shown`, so it also protects
- * their files from a removal that nobody has seen. */
+/* Old daemons ignore `shown`. `base_revision` protects their files from a removal that nobody has seen, and from a
+ * change during the check. */
 static void apply_guard(struct change *change)
 {
 	Etcfs__Control__ApplyRequest *request = change->request;
-	request_guard(change, &request->shown);
+	change_guard(change, &request->shown);
 	if (request->base_revision == 0 &&
 	    (change->invocation->checks[0] != NULL || change_count_removed(&change->result) != 0))
 		request->base_revision = change->planned_at;
@@ -112,7 +117,7 @@ static enum cli_exit import_send(struct change *change, enum change_step step)
 static void import_guard(struct change *change)
 {
 	Etcfs__Control__ImportRequest *request = change->request;
-	request_guard(change, &request->shown);
+	change_guard(change, &request->shown);
 	if (request->remove && request->seen_revision == 0)
 		request->seen_revision = change->planned_at;
 }
@@ -134,7 +139,7 @@ static enum cli_exit restore_send(struct change *change, enum change_step step)
 	Etcfs__Control__RestoreRequest *request = change->request;
 	const Etcfs__Control__RestoreResponse *response;
 	request->dry_run = step == CHANGE_PLAN;
-	if (step == CHANGE_PLAN)
+	if (step == CHANGE_PLAN && change_is_guarded(change->invocation))
 		TRY_EXIT(change_find_revision(change->invocation, change->arena, &change->planned_at));
 	TRY_EXIT(client_ask(change->invocation, "restore", &request->base, change->arena, &response));
 	change->result = RESULT_OF(response, response->kept_owners);
@@ -145,7 +150,7 @@ static enum cli_exit restore_send(struct change *change, enum change_step step)
 
 static void restore_guard(struct change *change)
 {
-	request_guard(change, &((Etcfs__Control__RestoreRequest *)change->request)->shown);
+	change_guard(change, &((Etcfs__Control__RestoreRequest *)change->request)->shown);
 }
 
 struct change change_of_restore(const struct invocation *invocation, Etcfs__Control__RestoreRequest *request,

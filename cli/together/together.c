@@ -246,7 +246,6 @@ static enum cli_exit together_send(struct together *together)
 	if (together->invocation.checks[0] == NULL) /* A service's check must also be able to see the old files. */
 		room_leave(&together->room);
 	struct change change = change_of_amend(&together->invocation, request, together->arena);
-	change.is_handwritten = true;
 	change.present = together_list_originals(together);
 	if (status == EXIT_OK)
 		status = change_make(&change);
@@ -321,7 +320,7 @@ const struct command cmd_together = {
     .summary = "run a command, and save all its changes atomically",
     .usage = "DIR CMD [ARG...]",
     .arguments = {{.type = ARG_LOCAL_DIRECTORY}, {.type = ARG_PROGRAM}},
-    .options = {OPT_TIMEOUT, OPT_CHECK, OPT_MESSAGE, OPT_DRY_RUN},
+    .options = {OPT_TIMEOUT, OPT_CHECK, OPT_MESSAGE, OPT_DRY_RUN, OPT_YES},
     .run = command_together,
     .help = "Runs CMD with a private copy of DIR, a directory on the mount, in place of the real one. If CMD\n"
             "succeeds, all its changes are saved in one revision, so other machines never see half of them.\n"

@@ -64,19 +64,40 @@ static enum err going_back_keep_owners(const struct tree_making *making, const s
 	return ERR_OK;
 }
 
-/* BIND and other programs load a file only if it is newer than the one that they have. A key without an attr shows the
- * time of its last change anyway. */
+/* Whether the file that last had the name, before it was deleted, had other content. */
+static enum err going_back_follows_other(const struct tree_making *making, const struct kv_record *wanted,
+                                         bool *ret_follows)
+{
+	struct kv_view *view = making->plan->view;
+	struct kv_record last;
+	int64_t deleted;
+	TRY(kv_last_change(view, (struct kv_range){.start = wanted->key}, kv_view_revision(view), &deleted));
+	enum err err = deleted > 1 ? kv_get_at(view, wanted->key, deleted - 1, making->arena, &last) : ERR_NOT_FOUND;
+	*ret_follows = err == ERR_OK && !bytes_equal(last.value, wanted->value);
+	return err == ERR_NOT_FOUND || err == ERR_COMPACTED ? ERR_OK : err;
+}
+
+/* BIND and other programs load a file only if it is newer than the one that they have, even if that one has been
+ * deleted since. A key without an attr shows the time of its last change anyway. */
 enum err tree_go_back(const struct tree_making *making, struct kv_record *wanted)
 {
+	const struct kv_record *present = making->now;
+	bool is_file = !tree_is_directory(wanted->key), is_replaced = false;
 	struct attr now, attr;
-	if (making->now == NULL || wanted->attr.size == 0)
+	if (wanted->attr.size == 0)
 		return ERR_OK;
-	TRY(tree_attr(making->now, &now));
 	TRY(tree_attr(wanted, &attr));
-	bool is_same = (now.mode & S_IFMT) == (attr.mode & S_IFMT) && bytes_equal(making->now->value, wanted->value);
-	if (!tree_is_directory(wanted->key))
-		attr.mtime_ns = is_same ? now.mtime_ns : making->plan->now_ns;
-	if (making->plan->locks_out != NULL)
+	if (present == NULL && is_file)
+		TRY(going_back_follows_other(making, wanted, &is_replaced));
+	if (present != NULL) {
+		TRY(tree_attr(present, &now));
+		is_replaced =
+		    (now.mode & S_IFMT) != (attr.mode & S_IFMT) || !bytes_equal(present->value, wanted->value);
+		attr.mtime_ns = is_file ? now.mtime_ns : attr.mtime_ns;
+	}
+	if (is_replaced)
+		attr.mtime_ns = making->plan->now_ns;
+	if (present != NULL && making->plan->locks_out != NULL)
 		TRY(going_back_keep_owners(making, &now, &attr));
 	wanted->attr = attr_encode(&attr, making->arena);
 	wanted->attr_is_older = false;

@@ -6,8 +6,8 @@ struct restore {
 	struct tree_records then;
 };
 
-/* A deleted file gets its old times back, but the time of the change (ctime) is now. A key without an attr was written
- * by an API client, and gets none. */
+/* The time of the change (ctime) is now, and tree_go_back() decides on the modification time. A key without an attr was
+ * written by an API client, and gets none. */
 static enum err restore_attr(struct tree_plan *plan, struct kv_record *record, struct arena *arena)
 {
 	struct attr attr;

@@ -169,6 +169,17 @@ def new_files_of_a_remote_administrator_belong_to_root(certified):
     expect(said == f"0:0\n{UID}\n", f"only --archive keeps the owner: {said}")
 
 
+def remote_administrators_are_told_apart_by_their_certificates(certified):
+    save(certified[1] / "alarm", "good")
+    certified[1].etcfs("put", "/alarm", "bad")
+    for name, status, text in ("first", 0, "good"), ("second", 1, "good"), ("first", 0, "bad"):
+        if not (certified.made / name).exists():
+            certified.cert(f"user --admin {name}")
+        said = certified.etcfs("undo", "--yes", "/alarm", status=status,
+                               identity=["--certificates", certified.made / name])
+        expect(certified[1].etcfs("get", "/alarm") == text, f"only one's own undo is undone: {said}")
+
+
 def a_watch_is_told_from_afar(certified):
     command = [BUILDDIR / "etcfs", "--endpoint", certified.url, "--certificates", certified.made / "alice", "watch",
                "/seen", "--json"]
@@ -280,6 +291,6 @@ if __name__ == "__main__":
         no_node_gets_the_key_of_an_administrator, a_full_disk_changes_nothing, other_clients_use_them,
         a_renewal_needs_no_restart, commands_are_the_same_from_afar, a_watch_is_told_from_afar,
         faults_of_tls_have_a_remedy, the_control_socket_takes_no_names,
-        new_files_of_a_remote_administrator_belong_to_root,
+        new_files_of_a_remote_administrator_belong_to_root, remote_administrators_are_told_apart_by_their_certificates,
         users_of_the_machine_have_their_permissions, three_machines_get_an_encrypted_cluster,
         roles_count_when_users_are_enabled, needs=["openssl", "curl", "etcdctl"])

@@ -3,6 +3,7 @@
 """Tries every command that changes files against every protection of cli/change/. Each command turns the present
 version of a file into a wanted one, which also exists in the history, in a backup and in a local directory."""
 
+import itertools
 import os
 import re
 import shlex
@@ -25,7 +26,7 @@ LOCKED_OUT = 2010000005  # This is the hash of a name, which grants nothing whil
 class _Command:
     source: str  # the file that calls change_make() or restore_make()
     words: str
-    asks: bool = True  # Otherwise the user edits the files, and there is no --yes.
+    asks: bool = True  # Otherwise it has no preview, because the user has just made the changes.
     archives: bool = False  # It copies times and owners, as cp -a does.
     lacks: tuple = ()
     top: str = "/app"
@@ -34,14 +35,14 @@ class _Command:
 COMMANDS = {
     "apply": _Command("files/apply.c", "apply {options} --delete --to {top} {new}"),
     "import": _Command("files/import.c", "import {options} --delete --to {top} {new}", archives=True),
-    "edit": _Command("files/edit.c", "edit {options} {top}", asks=False, lacks=("--dry-run",)),
+    "edit": _Command("files/edit.c", "edit {options} {top}", asks=False, lacks=("--dry-run", "--yes")),
     "together": _Command("together/together.c", "together {options} {mounted} cp -aT {new} {mounted}", asks=False,
                          archives=True),
     "restore": _Command("restore/restore_history.c", "restore {options} --at {wanted} {top}"),
     "restore --from": _Command("restore/restore_backup.c", "restore {options} --from {backup} {top}"),
     "restore --users": _Command("restore/restore_accounts.c", "restore {options} --users --at {wanted}",
                                 lacks=("--check",), top="/etcfs-users"),
-    "undo": _Command("history/undo.c", "undo {options} --edit {first}-{last} {top}"),
+    "undo": _Command("undo/undo.c", "undo {options} --edit {first}-{last} {top}"),
 }
 
 
@@ -68,14 +69,15 @@ class _Trial:
         return sh(f"set -e; umask 022; FILE={self.file}; {script}; cat {self.node / '.etcfs/revision'}")
 
     def _state(self):
-        return self.node.status()["revision"], load(self.file)
+        return self.node.status()["revision"], self.file.exists() and load(self.file)
 
     def _words(self, options):
         return self.command.words.format(options=options, **self.places)
 
     def run(self, options="", status=0, yes=True):
-        options += " --yes" if yes and self.command.asks else ""
-        return self.machine.sh(f"EDITOR='cp -aT {self.places['new']}' etcfs {self._words(options)}", status)
+        options += " --yes" if yes and "--yes" not in self.command.lacks else ""
+        return self.machine.sh(f"TMPDIR=$ROOT EDITOR='cp -aT {self.places['new']}' etcfs {self._words(options)}",
+                               status)
 
     def answer(self, **options):
         return typed(self.node, *shlex.split(self._words("")), **options)
@@ -123,9 +125,9 @@ def a_failing_check_of_the_machine_stops_the_change(site):
 
 def a_template_does_not_lose_its_tags_unnoticed(site):
     def attempt(trial):
-        said = trial.run(status=1 if trial.command.asks else 0, yes=False)
+        said = trial.run(status=int("--yes" not in trial.command.lacks), yes=False)
         expect("a version without tags" in said, said)
-        if trial.command.asks:
+        if "--yes" not in trial.command.lacks:
             trial.expect_unchanged(said)
             said = trial.run()
         trial.expect_changed(said)
@@ -154,6 +156,9 @@ def a_save_during_the_check_is_not_overwritten(site):
         said = trial.run(f"--check 'etcfs put {trial.key} colleague'", 1)
         expect("someone else has changed" in said, said)
         trial.expect_changed(said, "colleague")
+        trial = _Trial(trial.machine, trial.command, "echo same >{mounted}/beside", ":")
+        said = trial.run(f"--check 'etcfs put {trial.command.top}/beside colleague'", 1)
+        expect("someone else has changed" in said and load(trial.file) == "present\n", f"nor a file beside it: {said}")
     _for_each(site, attempt, only=lambda command: "--check" not in command.lacks)
 
 
@@ -194,6 +199,15 @@ def only_an_archive_sets_times_and_owners_back(site):
         expect((status.st_mtime < began, status.st_uid == LOCKED_OUT) == (trial.command.archives,) * 2,
                f"the time {status.st_mtime} and the owner {status.st_uid}: {said}")
     _for_each(site, attempt, f"chown {LOCKED_OUT} $FILE", "chown 1 $FILE")
+
+
+def a_deleted_file_keeps_its_time_unless_other_content_came_between(site):
+    with site.machines(1) as (machine,):
+        for name, (present, is_new) in itertools.product(
+                ("restore", "restore --from", "undo"), (("rm $FILE", True), ("cp {new}/* $FILE; rm $FILE", False))):
+            trial = _Trial(machine, COMMANDS[name], ":", present)
+            said = trial.run()
+            expect((trial.file.stat().st_mtime > time.time() - 3600) == is_new, f"{name} after {present}: {said}")
 
 
 def each_kind_of_new_reader_is_named(site):

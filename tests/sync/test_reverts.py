@@ -76,6 +76,8 @@ def an_abort_does_not_write_through_a_hard_link(cluster):
         _rollout(cluster, "abort --yes /app")
         texts = [load(cluster[2] / name) for name in ("app/main", "outside")]
         expect(texts == [good, "unrelated\n"], f"only the file of the rollout is reverted: {texts}")
+        said = cluster[1].etcfs("undo", "--yes", "/app", status=1)
+        expect("the revert of a rollout" in said and load(cluster[1] / "app/main") == good, said)
 
 
 def an_abort_acknowledges_only_the_askers_changes(cluster):

@@ -37,7 +37,7 @@ def one_run_of_a_tool_is_one_edit(team):
 def a_terminal_gets_edits_and_a_pipe_revisions(team):
     team.begin("mkdir sub; echo 1 | tee a b c sub/d")
     revisions = team.edit("sed -i s/1/2/ a; chmod 600 b; chown 5:54321 b; rm c; mv sub moved; echo stays >.e.swp")
-    heading, *files, advice = typed(team[1], "log", "-n", 1, team.key).replace(team.key, "").splitlines()
+    heading, *files, advice, _ = typed(team[1], "log", "-n", 1, team.key).replace(team.key, "").splitlines()
     before = int(revisions.split("-")[0]) - 1
     expect(re.fullmatch(rf"{revisions}  \S+Z  n1  root for uid \d+   \(before: {before}\)", heading), heading)
     expect(files == ["  added    /.e.swp", "  changed  /a",

@@ -114,17 +114,15 @@ def a_restore_too_large_for_one_revision_is_refused(cluster):
     n1 = cluster[1]
     with tempfile.TemporaryDirectory(dir="/dev/shm") as folder:  # a disk is slow to create and remove so many files
         sh(f"seq {MANY} | split -l 1 -a 4 - f", cwd=folder)
-        n1.etcfs("apply", "--to", "/many", folder, seconds=120)
-    expect(len(os.listdir(cluster[2] / "many")) == MANY, "all files exist")
+        for name in "ab":
+            n1.etcfs("apply", "--to", f"/many/{name}", folder, seconds=120)
     then = now(n1)
-    etcdctl.run(n1, "del", "--prefix", "/many/f")
-    expect(len(os.listdir(n1 / "many")) == 0, "all files are deleted")
+    for name in "ab":
+        etcdctl.run(n1, "del", "--prefix", f"/many/{name}/f")
     said = n1.etcfs("restore", "--at", then, "/many", status=1)
-    expect("for one revision (the limit" in said and len(os.listdir(n1 / "many")) == 0, said)
-    sh("rmdir many", cwd=n1.mount)
-    n1.etcfs("restore", "--at", then, "/many")
-    expect(len(os.listdir(cluster[2] / "many")) == MANY,
-           "the files fit in one revision if the directory is new, because fewer guards are needed")
+    expect("for one revision (the limit" in said and len(os.listdir(n1 / "many/a")) == 0, said)
+    n1.etcfs("restore", "--at", then, "/many/a")
+    expect(len(os.listdir(cluster[2] / "many/a")) == MANY, "half of the files fit, with one guard for each")
     n1.etcfs("restore", "--at", 1, "/many")
     expect(not os.path.exists(cluster[3] / "many"), "a whole directory can be removed in one revision")
 

@@ -159,7 +159,8 @@ class Editor:
     CONTENT = "append append replace delete delete retype retype create rm mv copy unchanged"
     KINDS = {"keys": CONTENT + " retype retype delete", "sudoers": CONTENT + " retype retype delete",
              "conf": CONTENT + " link link every chmod hardlink folder",
-             "secrets": "append replace delete create rm mv chmod chmod chgrp chown acl acl hardlink folder close close"}
+             "secrets": "append replace delete create rm mv chmod chmod chgrp chown acl acl hardlink folder close "
+                        "close"}
     SEQUELS = {"delete": "retype chmod", "rm": "retype", "retype": "delete rm", "copy": "rm delete",
                "chmod": "replace", "chgrp": "replace", "chown": "replace", "acl": "replace", "close": "replace create",
                "replace": "chmod close acl unchanged", "append": "unchanged", "mv": "rm replace"}
