@@ -45,7 +45,7 @@ static enum cli_exit apply_directory_times(const struct invocation *invocation,
 {
 	const Etcfs__Control__ApplyResponse *response;
 	Etcfs__Control__ApplyRequest request = *whole;
-	request.files = arena_take(arena, whole->n_files * sizeof *request.files);
+	request.files = arena_take(arena, whole->n_files * sizeof(void *));
 	request.n_files = 0;
 	request.remove = request.dry_run = false;
 	request.existing = true; /* somebody may have removed one since */

@@ -57,14 +57,15 @@ static bool search_ignores(struct search *search, const Etcfs__Control__Change *
 	return true;
 }
 
-/* In the middle of a save, a file is missing or empty. Neither grants anything, so neither counts. */
+/* In the middle of a save, a file is missing or empty, which must not count. But if there is no file now, even an empty
+ * one counts, because that is how a group membership is stored. */
 static bool search_is_other(const struct search *search, const Etcfs__Control__TreeEntry *entry)
 {
 	const struct file_version version = {.entry = entry}, *now = &search->file->now;
 	if (entry == NULL || entry->too_old)
 		return true;
-	return file_exists(&version) && entry->details->digest.len != 0 &&
-	       !(file_exists(now) && file_has_same_content(&version, now));
+	return file_exists(&version) &&
+	       (!file_exists(now) || (entry->details->digest.len != 0 && !file_has_same_content(&version, now)));
 }
 
 static void search_add(struct search *search, const Etcfs__Control__Change *change)

@@ -2,7 +2,9 @@
 #include "cli/undo/conflicts.h"
 
 #include <inttypes.h>
+#include <sys/stat.h>
 
+#include "base/check.h"
 #include "base/proto.h"
 #include "cli/common/authors.h"
 #include "cli/history/show_edits.h"
@@ -148,16 +150,49 @@ static enum cli_exit conflicts_leave_out(struct revert *revert)
 
 /* ---- the report ---- */
 
+/* Restoring one file undoes the edit only if that file existed before it, under the same name. And it must not expose
+ * the content that the refusal has just protected. */
+static bool conflicts_can_restore(const struct revert_file *file)
+{
+	return file->edited.entry != NULL && file_exists(&file->then) && !S_ISDIR(file->then.entry->mode) &&
+	       !file->is_renamed && !file->would_expose;
+}
+
+static enum cli_exit conflicts_advise(const struct revert *revert)
+{
+	struct arena *arena = revert->arena;
+	const struct revert_file *first = NULL;
+	bool has_rest = false;
+	for (const struct revert_file *file = revert->files; file < revert->files + revert->count; file++) {
+		first = first == NULL && file->conflict != NULL ? file : first;
+		has_rest |= file->conflict == NULL && revert_changes(file);
+	}
+	check(first != NULL);
+	const char *path = synced_quote(table_escape(first->key, 0, arena), arena);
+	command_fail(
+	    EXIT_FAILED,
+	    "nothing was changed. Edit the files by hand, undo the later edits first, or use one of these commands:");
+	fprintf(stderr, "  to see the later edits:           etcfs log -p %s\n", path);
+	if (has_rest)
+		fprintf(stderr, "  to undo a part without conflicts: etcfs undo --edit %s PATH\n",
+		        edit_name(&revert->edit, arena));
+	if (conflicts_can_restore(first))
+		fprintf(stderr,
+		        "  to discard the later edits too:   etcfs restore --at %" PRId64 " %s\n"
+		        "Look at the later edits before you discard them: one of them may have revoked somebody's "
+		        "access.\n",
+		        revert->edit.first - 1, path);
+	return EXIT_FAILED;
+}
+
 static enum cli_exit conflicts_report(const struct revert *revert)
 {
 	struct arena *arena = revert->arena;
-	const char *first = NULL;
 	size_t count = 0;
 	for (size_t at = 0; at < revert->count; at++) {
 		const struct revert_file *file = &revert->files[at];
 		if (file->conflict == NULL || ++count > CONFLICTS_NAMED_MAX)
 			continue;
-		first = first ?: synced_quote(table_escape(file->key, 0, arena), arena);
 		Etcfs__Control__PlannedChange change = {.key = proto_data(file->key)}, *changes = &change;
 		const struct authors_query query = {.path = file->key,
 		                                    .after = revert->edit.first,
@@ -173,18 +208,7 @@ static enum cli_exit conflicts_report(const struct revert *revert)
 		return EXIT_OK;
 	if (count > CONFLICTS_NAMED_MAX)
 		command_fail(EXIT_FAILED, "and %zu more conflicts", count - CONFLICTS_NAMED_MAX);
-	if (revert->is_partial)
-		return EXIT_OK;
-	command_fail(
-	    EXIT_FAILED,
-	    "nothing was changed. Edit the files by hand, undo the later edits first, or use one of these commands:");
-	fprintf(stderr,
-	        "  to see the later edits:           etcfs log -p %s\n"
-	        "  to undo a part without conflicts: etcfs undo --edit %s PATH\n"
-	        "  to discard the later edits too:   etcfs restore --at %" PRId64 " %s\n"
-	        "Look at the later edits before you discard them: one of them may have revoked somebody's access.\n",
-	        first, edit_name(&revert->edit, arena), revert->edit.first - 1, first);
-	return EXIT_FAILED;
+	return revert->is_partial ? EXIT_OK : conflicts_advise(revert);
 }
 
 enum cli_exit conflicts_check(struct revert *revert)

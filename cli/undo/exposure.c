@@ -78,6 +78,7 @@ enum cli_exit exposure_check(const struct revert *revert, struct revert_file *fi
 		current->conflict = "has later content that would become readable by more users";
 	else if (!exposure_is_covered(file, file, EXPOSURE_THEN))
 		current->conflict = "would show its earlier content to users who could not read it then, unless you "
-		                    "restrict its permissions first";
+		                    "first restrict the file or its directory";
+	current->would_expose = current->conflict != NULL;
 	return EXIT_OK;
 }

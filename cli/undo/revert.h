@@ -24,6 +24,7 @@ struct revert_file {
 	struct revert_file *moved_from; /* the name that the wanted version has now, or NULL if that is the same */
 	bool is_moved_away;
 	bool is_renamed;      /* It is either end of a rename in the edit. */
+	bool would_expose;    /* Its conflict is that content would gain a reader. */
 	bool is_required;     /* The plan holds only as long as this key does not change. */
 	const char *conflict; /* completes a sentence that begins with the key; NULL if there is none */
 };

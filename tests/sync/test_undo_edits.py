@@ -58,6 +58,8 @@ def a_deleted_account_comes_back(site):
         expect("a user who does not exist" in m1.sh(leave, status=1), "no membership is left for a future anna")
         m1.sh(f"etcfs undo --yes --users anna; {leave}; etcfs sync pull --yes --users")
         expect("team" in m1.sh("id anna") and ":later:" in m1.text("passwd"), m1.text("passwd"))
+        m1.sh("gpasswd -d anna team; etcfs sync push --yes --users")
+        expect("perhaps to revoke access" in m1.sh(leave, status=1), "a membership that was revoked again stays out")
 
 
 def _expect_late_change_stops(machine, command, late):

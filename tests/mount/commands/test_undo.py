@@ -97,9 +97,12 @@ def a_conflict_changes_nothing(team):
             ("echo public >shared", "chmod 644 shared", "shared would show its earlier content"),
             ("cp authorized_keys sudoers.new", "rm sudoers.new", "sudoers.new was changed or removed")):
         team.begin(start)
+        before = snapshot(team.top)
         revisions = team.edit(f"{mistake}; echo bad >g")
         team.edit(later, node=2)
-        _expect_refused(team, ["--edit", revisions], f"conflict: {reason}", " on n2 (revision", "etcfs restore --at")
+        said = _expect_refused(team, ["--edit", revisions], f"conflict: {reason}", " on n2 (revision", "etcfs log -p")
+        is_safe = reason.split()[0] in before and "mv f" not in mistake and "content" not in reason
+        expect(("etcfs restore --at" in said) == is_safe, f"a restore is advised only if it undoes the edit: {said}")
     team.undo("--edit", revisions, f"{team.key}/g")
     expect(load(team.top / "g").startswith("1\n"), "a part can be undone")
 
