@@ -95,9 +95,10 @@ def _enter_mount_namespace():
 
 
 def _publish_build(source):
-    """Tests run the programs as other users, but the build may have had a strict umask."""
+    """Tests run the programs as other users, but the build may have had a strict umask. Long tests unpack packages
+    there, whose setuid programs keep their modes."""
     if Path.cwd() != source:
-        _run("find", ".", "!", "-type", "l", "!", "-perm", "-o=r", "-exec", "chmod", "go+rX", "{}", "+")
+        _run("find", ".", "!", "-type", "l", "!", "-perm", "/o=r,u=s", "-exec", "chmod", "go+rX", "{}", "+")
 
 
 def _is_usable(source):
