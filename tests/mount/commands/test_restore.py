@@ -38,7 +38,7 @@ def tree_of(folder):
 def expect_tree(cluster, path, wanted):
     cluster.wait_applied()
     for node in cluster:
-        node.wait_idle()  # The events for a new directory take its path from a shell that has already entered it.
+        node.wait_idle()  # While the events for a new directory are replayed, getcwd() can fail inside it.
         expect_same_text(wanted, tree_of(node.mount / path), f"the expected tree and {path} on {node.name}")
 
 
