@@ -39,7 +39,7 @@ static void command_print_below(const struct command *parent, FILE *file)
 	for (size_t at = 0; at < command_count; at++) {
 		if (command_list[at]->group == NULL || !command_is_below(command_list[at], parent))
 			continue;
-		fprintf(file, "%s  %-16s  %s\n", title, command_list[at]->name, command_list[at]->summary);
+		fprintf(file, "%s  %-17s  %s\n", title, command_list[at]->name, command_list[at]->summary);
 		title = "";
 	}
 }

@@ -57,9 +57,9 @@ static enum cli_exit room_check_nothing_below(const struct mount_table *mounts, 
 		    mount_table_resolve(mounts, point) == &mounts->all[at])
 			return command_fail(
 			    EXIT_FAILED,
-			    "%s is a separate mount, which would be hidden while the command runs; choose a "
-			    "directory that does not contain it",
-			    point);
+			    "%s is a separate mount, which would be hidden while the command runs, because its "
+			    "working copy covers %s; unmount it, or choose a directory that does not contain it",
+			    point, directory);
 	}
 	return EXIT_OK;
 }

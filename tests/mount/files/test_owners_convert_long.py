@@ -30,6 +30,10 @@ def old_members_prevent_a_conversion_and_old_observers_are_named(site):
         _switch(node, current)
     until(lambda: "would be" in on(site[1], "etcfs owners names --dry-run", None), READY_SECONDS, "all are upgraded")
     expect(revision_of(site[1]) == site.numeric, "nothing has changed")
+    site.observers[0].stop()
+    until(lambda: "has stopped reporting" in on(site[1], "etcfs owners names --dry-run"), 3 * READY_SECONDS,
+          "a stopped observer is not called old")
+    site.observers[0].ensure_running()
 
 
 @after(names_are_converted_back_to_the_numbers_of_one_machine)
