@@ -7,13 +7,17 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/file.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/tcp.h"
 
 enum {
 	LATE_PORTS_MAX = 1 + CONFIG_CLIENT_URLS_MAX + CONFIG_METRICS_URLS_MAX + CONFIG_OBSERVER_URLS_MAX,
+	LATE_FILE_BYTES_MAX = 8192, /* for so many names of the greatest length */
+	LATE_FILE_MODE = 0600,
 	PROBE_UNRESOLVED = -1, /* the other results of a probe are 0 or an errno */
 };
 
@@ -254,6 +258,29 @@ void late_ports_resolve(struct late_ports *ports)
 	for (struct late_port *port = ports->all; port < ports->all + ports->count; port++)
 		if (atomic_load(&port->obstacle) != 0)
 			late_port_try(ports, port);
+}
+
+static const char *late_ports_path(const char *data_directory, struct arena *arena)
+{
+	return arena_format(arena, "%s/late.hosts", data_directory);
+}
+
+void late_ports_record(const struct late_ports *ports, const char *data_directory)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *path = late_ports_path(data_directory, &arena), *hosts = "";
+	for (size_t at = 0; at < ports->count; at++)
+		hosts = arena_format(&arena, "%s%s\n", hosts, ports->all[at].url.host);
+	if (ports->count == 0 || file_replace(path, bytes_of_string(hosts), LATE_FILE_MODE) != ERR_OK)
+		unlink(path);
+}
+
+bool late_ports_were_missing(const char *data_directory, const char *host)
+{
+	AUTO_ARENA struct arena arena = {0};
+	char hosts[LATE_FILE_BYTES_MAX] = "\n";
+	file_peek(late_ports_path(data_directory, &arena), hosts + 1, sizeof hosts - 1);
+	return strstr(hosts, arena_format(&arena, "\n%s\n", host)) != NULL;
 }
 
 const char *late_ports_explain_peers(const struct late_ports *ports, struct arena *arena)

@@ -33,6 +33,11 @@ void late_ports_review(struct late_ports *ports);
 /* The same, but it waits until each name has been looked up. */
 void late_ports_resolve(struct late_ports *ports);
 
+/* Notes the missing hosts in the data directory. A reload rejects a missing address as a typo, unless the running
+ * daemon was already started without it. late_ports_were_missing() answers that for another process. */
+void late_ports_record(const struct late_ports *ports, const char *data_directory);
+bool late_ports_were_missing(const char *data_directory, const char *host);
+
 /* Why this node has no peer port, or NULL if it has one. */
 const char *late_ports_explain_peers(const struct late_ports *ports, struct arena *arena);
 /* A source for replica_add_status(). ON_ANY_THREAD */

@@ -503,6 +503,7 @@ void node_review(struct node *node)
 enum err node_start(struct node *node)
 {
 	node_inform_supervisor(node);
+	late_ports_record(node->late_ports, node->config->data_directory);
 	if (node->fs != NULL && !fs_is_taken_over(node->fs))
 		api_note_new_mount(node->api);
 	enum err err = replica_start(node->replica);

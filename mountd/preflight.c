@@ -18,6 +18,7 @@
 #include "base/directory.h"
 #include "base/memory.h"
 #include "base/tcp.h"
+#include "mountd/late_ports.h"
 #include "mountd/restart/reliance.h"
 #include "mountd/copy/copy.h"
 #include "mountd/restart/running.h"
@@ -69,12 +70,18 @@ static enum err preflight_port(const struct preflight *preflight, const struct p
 	const char *host = port->url.host, *number = port->url.port;
 	struct addrinfo *list;
 	int error = tcp_resolve(port->is_dual && strcmp(host, "::") == 0 ? NULL : host, number, &list);
+	bool may_be_missing =
+	    preflight->daemon != 0 && late_ports_were_missing(preflight->config->data_directory, host);
+	if (error != 0 && may_be_missing)
+		return ERR_OK;
 	if (error != 0)
 		return problem_set(preflight->problem,
 		                   "%s: cannot resolve %s (%s); use one of this machine's host names or addresses",
 		                   port->flag, host, gai_strerror(error));
 	error = preflight_bind_all(preflight, list, (unsigned)strtoul(number, NULL, 10));
 	freeaddrinfo(list);
+	if (error == EADDRNOTAVAIL && may_be_missing)
+		return ERR_OK;
 	if (error == EADDRNOTAVAIL)
 		return problem_set(preflight->problem,
 		                   "%s: %s is not an address of this machine; run 'ip address' to list its addresses, "

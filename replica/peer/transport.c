@@ -379,6 +379,12 @@ bool transport_reaches(struct transport *transport, uint64_t peer)
 
 const struct refusal *transport_trouble(struct transport *transport, uint64_t peer)
 {
+	static const struct refusal no_port = {
+	    "this node cannot listen on its own peer address, so it has not tried to connect",
+	    "bring up this machine's network or VPN, or correct its --listen-peer-urls; 'etcfs status' names the "
+	    "address"};
+	if (transport->options.dials_late && atomic_load(&transport->port_count) == 0)
+		return &no_port;
 	struct link *link = transport_link(transport, peer);
 	return link != NULL ? link_trouble(link) : NULL;
 }

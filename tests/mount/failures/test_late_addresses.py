@@ -6,6 +6,7 @@ addresses to the loopback interface."""
 
 import contextlib
 import select
+import shlex
 import socket
 import tempfile
 
@@ -78,6 +79,11 @@ def a_member_serves_its_mount_and_rejoins_when_its_address_appears(cluster):
     # It could reach the others, but a node without its address may be a copy of a machine that is still running.
     wait_finding(late, "stale_reads", late.name)
     wait_finding(first, "voter_down", late.name)
+    said = wait_finding(late, "voter_down", first.name)
+    expect("its own peer address" in said and "recover" not in said, f"it does not blame the others: {said}")
+    sh(shlex.join(late.command(reload=True)))
+    typo = late.command(check=True, listen_client_urls=f"http://10.9.0.99:{late.client_port}")
+    expect("10.9.0.99 is not an address" in sh(shlex.join(typo), status=2), "a new missing address is refused")
     expect(load(late / "conf") == "before", "the mount has the files")
     with open(inotify_of_the_folder(late.mount, None), "rb", buffering=0) as watch, _addresses(LATE):
         save(first / "conf", "after")
