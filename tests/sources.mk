@@ -59,6 +59,7 @@ include tests/mount/sources.mk
 include tests/sync/sources.mk
 include tests/posix/sources.mk
 include tests/kernel/sources.mk
+include tests/limits/sources.mk
 include tests/conformance/sources.mk
 include tests/clients/sources.mk
 include tests/bench/sources.mk

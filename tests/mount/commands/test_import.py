@@ -18,6 +18,7 @@ from lib.users import GID, UID, User
 from terminal import typed
 
 MANY = 9000  # a revision has 16,384 guards, and a new file in an existing directory needs two
+REQUEST_FILES = 16384  # the most that one request of an import has
 MEBIBYTE = 1 << 20
 BULK = 4
 
@@ -78,6 +79,26 @@ def a_tree_comes_and_goes_as_cp_a_copies_it(cluster):
 def a_large_tree_takes_few_revisions_and_can_be_interrupted(cluster):
     with tempfile.TemporaryDirectory(dir="/dev/shm") as folder:  # a disk needs long to remove so many files
         _import_many(cluster[1], Path(folder, "many"), Path(folder, "again"))
+
+
+def a_tree_that_needs_a_second_request_is_imported(cluster):
+    """The client frees the files of a request when it has sent them. With the tunable, glibc unmaps that memory, so
+    that a later read crashes even without a sanitizer."""
+    n1 = cluster[1]
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as folder:
+        for number in range(REQUEST_FILES + 100):
+            part = Path(folder, f"d{number // 1000:02}")
+            part.mkdir(exist_ok=True)
+            (part / f"f{number}").write_text(f"{number}", encoding="ascii")
+        command = f"'{BUILDDIR}/etcfs' --data-dir {n1.data} import {folder} --to /second"
+        said = sh(f"{command} --check true", status=1)
+        expect("cannot run --check" in said and not os.path.exists(n1 / "second"), f"no check is skipped:\n{said}")
+        said = sh(command, env={"GLIBC_TUNABLES": "glibc.malloc.mmap_threshold=4096"})
+        expect("need several revisions" in said, f"it warns that the change is not atomic:\n{said}")
+    names = [name for name in n1.etcfs("ls", "--recursive", "/second").split() if not name.endswith("/")]
+    expect(len(names) == REQUEST_FILES + 100, f"{len(names)} files were imported")
+    expect(load(n1 / f"second/d16/f{REQUEST_FILES}") == f"{REQUEST_FILES}", "a file near the boundary is intact")
+    n1.etcfs("del", "--recursive", "/second")
 
 
 def _import_many(n1, many, again):
@@ -396,5 +417,6 @@ if __name__ == "__main__":
         a_user_extracts_what_a_user_may_have, an_interrupted_export_leaves_no_temporary_file,
         no_name_leads_out_of_the_directory, one_odd_key_does_not_stop_an_export, a_user_copies_what_a_user_may_read,
         a_refused_attribute_costs_no_other, one_odd_file_does_not_stop_an_import, secrets_are_left_out,
-        a_key_is_refused_under_any_path, needs=["setfacl", "setfattr", "etcdctl", "openssl"],
+        a_key_is_refused_under_any_path, a_tree_that_needs_a_second_request_is_imported,
+        needs=["setfacl", "setfattr", "etcdctl", "openssl"],
         essential=[a_tree_comes_and_goes_as_cp_a_copies_it, an_export_overwrites_nothing_by_accident])
