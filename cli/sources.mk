@@ -110,6 +110,7 @@ libcli_a_SOURCES = \
 	cli/service/reload.c cli/service/reload.h \
 	cli/service/reload_changes.c cli/service/reload_changes.h \
 	cli/service/reload_report.c cli/service/reload_report.h \
+	cli/service/rewrites.c cli/service/rewrites.h \
 	cli/service/service.c \
 	cli/service/tee.c cli/service/tee.h \
 	cli/service/units.c cli/service/units.h \

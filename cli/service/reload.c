@@ -9,14 +9,19 @@
  *
  * After a lost connection, the command runs if the files differ from those before its last run, if it had failed, or if
  * the mount is a new one: a service may have failed while there was none.
+ *
+ * The watcher of `etcfs service add` follows further rules, which are those of sync: a failed run is repeated until it
+ * succeeds, the reload has a time limit, and a failed unit is started even if the check fails.
  */
 #include "cli/service/reload.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -29,6 +34,7 @@
 #include "cli/service/followed.h"
 #include "cli/service/reload_changes.h"
 #include "cli/service/reload_report.h"
+#include "cli/service/rewrites.h"
 #include "cli/service/tee.h"
 #include "client/local/reload.h"
 #include "client/node/client.h"
@@ -41,11 +47,13 @@ enum {
 	RELOAD_AGAIN_MS = 1000,      /* between two questions whether the node serves */
 	RELOAD_RECONNECT_MS = 20,
 	RELOAD_CHECK_AGAIN_MS = 30000, /* after a failed check, whose cause may be outside the mount */
+	RELOAD_RETRY_MS = 4000,        /* for a service, after its first failed run; it doubles up to the time above */
 	RELOAD_RECHECKS_MAX = 3,       /* in a row, for files that change during each check */
 	RELOAD_OLD_MOUNT_MS = 2000,    /* between two checks whether a unit with an old mount was restarted */
 };
 
 #define RELOAD_NEEDS_RESTART "the service needs a restart, because it still has an old mount; see 'etcfs status' there"
+#define RELOAD_KEEPS_CHANGING "the files changed during each check, so the reload was skipped; it will be repeated"
 
 struct reload {
 	const struct invocation *invocation;
@@ -53,6 +61,14 @@ struct reload {
 	const char *const *checks;    /* ends with NULL */
 	struct local_service service; /* Its name is NULL unless `etcfs service add` has set this watcher up. */
 	struct reload_changes changes;
+	struct service_reload service_reload;
+	struct rewrites rewrites; /* only for a service */
+	char *node;               /* the name of this machine's node; NULL at first */
+	uint64_t retry_ms;        /* the pause after the latest run, if it has failed */
+	struct problem trouble;   /* why a service is not well although its last run has succeeded; may be empty */
+	int64_t good_revision;    /* the latest one whose files have passed the checks; 0: unknown */
+	uint32_t bad_digest;      /* of the first files that have failed them since then */
+	unsigned bad_versions;    /* 0, 1, or 2 for more */
 	unsigned rechecks;
 	char *changed;         /* The path, or the key behind a link, that has changed last. NULL at first. */
 	bool check_has_failed; /* It is the reason for `has_failed`. */
@@ -76,9 +92,11 @@ struct reload {
 static void reload_set_state(struct reload *reload)
 {
 	Etcfs__Control__Followed *state = &reload->report.state;
-	bool shows_failure = (reload->has_failed || reload->has_old_mount) && !reload->is_due;
-	const char *failure =
-	    reload->has_old_mount && !reload->check_has_failed ? RELOAD_NEEDS_RESTART : reload->failure.text;
+	bool has_trouble = reload->trouble.text[0] != '\0';
+	bool shows_failure = (reload->has_failed || reload->has_old_mount || has_trouble) && !reload->is_due;
+	const char *failure = reload->has_old_mount && !reload->check_has_failed ? RELOAD_NEEDS_RESTART
+	                      : has_trouble                                      ? reload->trouble.text
+	                                                                         : reload->failure.text;
 	state->state = shows_failure && reload->check_has_failed ? ETCFS__CONTROL__FOLLOWED_STATE__check_failed
 	               : shows_failure                           ? ETCFS__CONTROL__FOLLOWED_STATE__reload_failed
 	               : reload->is_due                          ? ETCFS__CONTROL__FOLLOWED_STATE__waiting
@@ -87,8 +105,31 @@ static void reload_set_state(struct reload *reload)
 	state->output = (char *)(shows_failure ? reload->output.kept : "");
 }
 
+static bool reload_is_rewritten(const struct reload *reload)
+{
+	return rewrites_find(&reload->rewrites).size != 0;
+}
+
+static void reload_find_trouble(struct reload *reload)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *text = NULL;
+	if (reload_is_rewritten(reload))
+		text = arena_format(
+		    &arena,
+		    "%.200s is rewritten by the service, its reload or its check, so changes to it may not be "
+		    "reloaded; keep that file on the local disk",
+		    table_escape(rewrites_find(&reload->rewrites), 0, &arena));
+	else if (reload->service.name != NULL && !reload->has_failed && !reload->is_due)
+		text = reload_find_loop(reload->invocation->reloads[0], &arena);
+	if (text != NULL && reload->trouble.text[0] == '\0')
+		command_fail(EXIT_FAILED, "%s", text);
+	snprintf(reload->trouble.text, sizeof reload->trouble.text, "%s", text ?: "");
+}
+
 static void reload_tell(struct reload *reload)
 {
+	reload_find_trouble(reload);
 	reload_set_state(reload);
 	reload_report_send(&reload->report, &reload->followed);
 }
@@ -112,6 +153,8 @@ static const Etcfs__Control__StatusResponse *reload_get_status(struct reload *re
 	const Etcfs__Control__StatusResponse *status;
 	if (client_ask(reload->invocation, "status", &request.base, arena, &status) != EXIT_OK)
 		return NULL;
+	free(reload->node);
+	reload->node = memory_dup_string(status->name);
 	reload->is_on_observer = status->observing != NULL;
 	reload->must_run |= reload->was_cut_off && (!status->kept_mount || reload->has_failed);
 	return status;
@@ -211,57 +254,105 @@ static enum err reload_execute(const char *command, struct tee *output, struct p
 	return ERR_OK;
 }
 
-static bool reload_passes_checks(struct reload *reload)
+static void reload_keep_output(struct reload *reload, const struct shell_result *result)
 {
-	AUTO_ARENA struct arena arena = {0};
-	const struct shell_result result = services_check(reload->checks, NULL, &arena);
-	if (result.failure == NULL)
-		return true;
-	const char *output = result.output ?: "";
+	const char *output = result->output ?: "";
 	size_t size = strlen(output);
 	if (size != 0)
 		fprintf(stderr, "%s\n", output);
 	snprintf(reload->output.kept, sizeof reload->output.kept, "%s",
 	         output + (size > TEE_BYTES_MAX ? size - TEE_BYTES_MAX : 0));
-	const char *key = reload->changed != NULL ? reload->changed : table_escape(reload->path, 0, &arena);
+}
+
+/* After a correction that has failed too, an undo would only bring back the first mistake. */
+static const char *reload_advise(const struct reload *reload, struct arena *arena)
+{
+	const char *key = synced_quote(reload->changed ?: table_escape(reload->path, 0, arena), arena);
+	if (reload->bad_versions < 2)
+		return arena_format(arena, "if the latest edit has caused it, run 'etcfs undo %.100s'", key);
+	if (reload->good_revision == 0)
+		return arena_format(arena, "find the last good revision with 'etcfs log %.100s', and restore it", key);
+	return arena_format(arena,
+	                    "to return to the last files that passed, run 'etcfs restore --at %" PRId64 " %.100s'",
+	                    reload->good_revision, key);
+}
+
+static bool reload_passes_checks(struct reload *reload)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct shell_result result = services_check(reload->checks, NULL, &arena);
+	if (result.failure != NULL && reload->service.name != NULL &&
+	    reload_revive(reload->invocation->reloads[0], &arena)) {
+		reload->service_reload.may_be_fresh = true;
+		result = services_check(reload->checks, NULL, &arena);
+	}
+	if (result.failure == NULL) {
+		reload->good_revision = reload->report.state.seen;
+		reload->bad_versions = 0;
+		return true;
+	}
+	if (reload->bad_versions == 0)
+		reload->bad_digest = reload->followed.digest;
+	reload->bad_versions = reload->bad_digest != reload->followed.digest ? 2 : MAX(reload->bad_versions, 1);
+	reload_keep_output(reload, &result);
 	snprintf(reload->failure.text, sizeof reload->failure.text,
-	         "%.200s, so the reload was skipped; correct the error, or if the latest edit has caused it, run "
-	         "'etcfs undo %.100s'",
-	         result.failure, synced_quote(key, &arena));
+	         "%.200s, so the reload was skipped; correct the error, or %s", result.failure,
+	         reload_advise(reload, &arena));
 	return false;
 }
 
-/* A typo that is saved while the check runs must not reach the service. But files that never stop changing must not
- * keep it from reloading either. */
-static bool reload_needs_recheck(struct reload *reload)
+static bool reload_files_have_changed(struct reload *reload)
 {
 	struct followed now;
-	if (reload->checks[0] == NULL || reload->rechecks == RELOAD_RECHECKS_MAX || !reload_read_files(reload, &now))
+	if (!reload_read_files(reload, &now))
 		return false;
 	bool differs = now.digest != reload->followed.digest;
 	followed_fini(&now);
 	return differs;
 }
 
-/* Runs the checks, and then the command. False: the files have changed in between, so begin again. */
-static bool reload_run_checked(struct reload *reload)
+static void reload_run_command(struct reload *reload)
 {
 	AUTO_ARENA struct arena arena = {0};
+	if (reload->service.name == NULL) {
+		reload->has_failed = reload_execute(reload->command, &reload->output, &reload->failure) != ERR_OK;
+		return;
+	}
+	reload->service_reload.digest = reload->followed.digest;
+	const struct shell_result result = reload_run_service(&reload->service, &reload->service_reload, &arena);
+	reload_keep_output(reload, &result);
+	reload->has_failed = result.failure != NULL;
+	if (reload->has_failed)
+		snprintf(reload->failure.text, sizeof reload->failure.text, "%.300s; it will be repeated",
+		         result.failure);
+}
+
+/* Runs the checks, and then the command. False: the files have changed in between, so begin again.
+ *
+ * A typo that is saved while the check runs must not reach the service. If the files never stop changing, a service
+ * fails its run, which is repeated. Other watchers repeat nothing, so they run their command after a few tries. */
+static bool reload_run_checked(struct reload *reload)
+{
 	reload_tell(reload);
 	reload->has_failed = reload->check_has_failed = !reload_passes_checks(reload);
-	if (!reload->has_failed && reload_needs_recheck(reload)) {
+	bool is_unchecked = !reload->has_failed && reload->checks[0] != NULL && reload_files_have_changed(reload);
+	if (is_unchecked && reload->rechecks < RELOAD_RECHECKS_MAX) {
 		reload->rechecks++;
 		reload->must_run = true;
 		return false;
 	}
-	if (!reload->has_failed) {
-		const char *command = reload->service.name != NULL
-		                          ? reload_script_of_service(&reload->service, reload->followed.digest, &arena)
-		                          : reload->command;
-		reload->has_failed = reload_execute(command, &reload->output, &reload->failure) != ERR_OK;
+	if (is_unchecked && reload->service.name != NULL) {
+		reload->has_failed = reload->check_has_failed = true;
+		reload->output.kept[0] = '\0';
+		snprintf(reload->failure.text, sizeof reload->failure.text, "%s", RELOAD_KEEPS_CHANGING);
 	}
+	if (!reload->has_failed)
+		reload_run_command(reload);
 	if (reload->has_failed)
 		command_fail(EXIT_FAILED, "%s", reload->failure.text);
+	bool retries = reload->has_failed && reload->service.name != NULL;
+	reload->retry_ms = retries ? MIN(MAX(2 * reload->retry_ms, RELOAD_RETRY_MS), RELOAD_CHECK_AGAIN_MS) : 0;
+	reload->service_reload.may_be_fresh &= reload->has_failed; /* A retry may start the service. */
 	reload->checksum = reload->followed.checksum;
 	reload->rechecks = 0;
 	return true;
@@ -309,7 +400,15 @@ static void reload_check_mount(struct reload *reload, const Etcfs__Control__Stat
 		                                           status->n_old_mount_pids);
 	if (reload->has_old_mount && !had_old_mount)
 		command_fail(EXIT_FAILED, "%s", RELOAD_NEEDS_RESTART);
-	reload->due_ms = clock_steady_ms() + (reload->has_old_mount ? RELOAD_OLD_MOUNT_MS : RELOAD_CHECK_AGAIN_MS);
+	uint64_t pause_ms = reload->retry_ms != 0 ? reload->retry_ms : RELOAD_CHECK_AGAIN_MS;
+	reload->due_ms = clock_steady_ms() + (reload->has_old_mount ? RELOAD_OLD_MOUNT_MS : pause_ms);
+}
+
+static bool reload_awaits_repair(const struct reload *reload)
+{
+	if (reload->service.name == NULL || reload->has_old_mount)
+		return reload->has_old_mount || reload->check_has_failed;
+	return (reload->has_failed || reload->trouble.text[0] != '\0') && !reload_is_rewritten(reload);
 }
 
 /* Restarting the unit, or correcting a local file that the check reads, raises no event. So these are polled, and the
@@ -320,7 +419,8 @@ static void reload_await_repair(struct reload *reload)
 	reload_check_mount(reload, reload_get_status(reload, &arena));
 	if (reload->has_old_mount)
 		return;
-	if (reload->check_has_failed && services_check(reload->checks, NULL, &arena).failure != NULL) {
+	if (reload->check_has_failed && reload->service.name == NULL &&
+	    services_check(reload->checks, NULL, &arena).failure != NULL) {
 		reload->due_ms = clock_steady_ms() + RELOAD_CHECK_AGAIN_MS; /* The check may have taken long. */
 		return;
 	}
@@ -351,6 +451,7 @@ static bool reload_run_if_served(struct reload *reload)
 		reload_warn(reload);
 	bool differs = now.checksum != reload->checksum && (reload->has_gap || !now.is_everything);
 	bool runs = reload->must_run || reload_changes_matter(&reload->changes) || now.refusal != ERR_OK || differs;
+	uint64_t began_ms = clock_steady_ms();
 	if (runs && !reload_run_checked(reload))
 		return true;
 	reload_changes_clear(&reload->changes);
@@ -359,6 +460,9 @@ static bool reload_run_if_served(struct reload *reload)
 	const Etcfs__Control__StatusResponse *status = reload_get_status(reload, &arena);
 	if (runs)
 		reload->changes.run_revision = status != NULL ? status->revision : INT64_MAX;
+	if (runs && reload->service.name != NULL)
+		rewrites_note_run(&reload->rewrites, status != NULL ? status->revision : 0,
+		                  clock_steady_ms() - began_ms, reload->spread_ms);
 	reload_check_mount(reload, status);
 	reload_tell(reload);
 	return true;
@@ -381,6 +485,9 @@ static bool reload_add_events(struct reload *reload, const Etcfs__Control__Chang
 		if (!followed_has(&reload->followed, key) ||
 		    (!reload->has_failed && followed_is_temporary(&reload->followed, key)))
 			continue;
+		bool is_own = reload->node != NULL && strcmp(change->node, reload->node) == 0;
+		if (rewrites_add(&reload->rewrites, key, change->revision, is_own))
+			continue;
 		reload_changes_add(&reload->changes, change->events[at]);
 		reload_note_key(reload, key);
 		cares = true;
@@ -395,7 +502,7 @@ static enum cli_exit reload_listen(struct reload *reload, struct client *client)
 	arena_init(&arena);
 	for (bool has_begun = false;; has_begun = true) {
 		uint64_t now_ms = clock_steady_ms();
-		if (has_begun && (reload->is_due || reload->has_old_mount || reload->check_has_failed) &&
+		if (has_begun && (reload->is_due || reload_awaits_repair(reload)) &&
 		    (now_ms >= reload->due_ms || !client_hears(client, reload->due_ms - now_ms))) {
 			if (!reload->is_due)
 				reload_await_repair(reload);
@@ -413,10 +520,10 @@ static enum cli_exit reload_listen(struct reload *reload, struct client *client)
 		if (cares || (!has_begun && (reload->was_cut_off || !reload->is_due)))
 			reload_note_change(reload);
 		reload->report.state.seen = answer->revision;
-		if (answer->question != NULL) {
+		if (answer->question != NULL)
 			reload->report.state.question = answer->question->number;
+		if (answer->question != NULL || (reload_is_rewritten(reload) && reload->trouble.text[0] == '\0'))
 			reload_tell(reload);
-		}
 	}
 }
 
@@ -449,7 +556,8 @@ static enum cli_exit reload_watch(struct reload *reload)
 
 enum cli_exit reload_follow(const struct invocation *invocation, struct bytes path, struct arena *arena)
 {
-	struct reload reload = {.invocation = invocation, .path = scope_trim(path), .must_run = true};
+	struct reload reload = {
+	    .invocation = invocation, .path = scope_trim(path), .must_run = true, .service_reload.may_be_fresh = true};
 	enum cli_exit status = EXIT_OK;
 	if (invocation->spread != NULL && quantity_ms(invocation->spread, &reload.spread_ms) != ERR_OK)
 		return command_fail(
@@ -468,6 +576,8 @@ enum cli_exit reload_follow(const struct invocation *invocation, struct bytes pa
 	while (status == EXIT_OK)
 		status = reload_watch(&reload);
 	reload_changes_clear(&reload.changes);
+	rewrites_fini(&reload.rewrites);
+	free(reload.node);
 	free(reload.changed);
 	followed_fini(&reload.followed);
 	return status;

@@ -189,7 +189,12 @@ static enum cli_exit service_inspect_files(const struct invocation *invocation,
 		             "may be able to gain root access through it",
 		             files.writable);
 	followed_fini(&files);
-	const struct shell_result result = services_check(service->checks, NULL, arena);
+	struct shell_result result = {0};
+	for (const char *const *check = service->checks; *check != NULL; check++)
+		shell_run_next(&(struct shell_job){.name = arena_format(arena, "the check '%s'", *check),
+		                                   .command = *check,
+		                                   .is_like_unit = true},
+		               &result, arena);
 	if (result.failure != NULL)
 		command_fail(EXIT_OK, "warning: %s, so nothing is reloaded until it passes%s%s", result.failure,
 		             result.output != NULL ? ": " : "", result.output ?: "");
@@ -270,6 +275,11 @@ static enum cli_exit command_service_add(const struct invocation *invocation, st
 	if (before.checks[0] != NULL && service.checks[0] == NULL)
 		command_fail(EXIT_OK, "warning: the check '%s' is removed, because --check was not repeated",
 		             before.checks[0]);
+	if (before.key != NULL && strcmp(before.key, service.key) != 0)
+		command_warn(
+		    "%s is no longer watched or checked, because a service has only one PATH; to watch both, put a "
+		    "symbolic link to it into %s",
+		    before.key, service.key);
 	status = units_install(&service, arena, &changed);
 	if (status != EXIT_OK)
 		return status;
@@ -294,6 +304,10 @@ const struct command cmd_service_add = {
     .help = "Makes a systemd service start after etcfsd, and reloads it now and whenever the files at PATH\n"
             "change (default: /UNIT). It moves no files: point the service at the mount yourself. Run it on\n"
             "each machine. Running it again replaces the earlier settings.\n"
+            "\n"
+            "The service reads whatever is saved, so a typo prevents its next start. Use this command for\n"
+            "files that other users or etcd clients write. Otherwise, give the service a checked copy:\n"
+            "etcfs sync add /etc/sites --check 'nginx -t' --reload nginx, and edit in /etc.d/sites.\n"
             "\n"
             "If --check fails, the reload is skipped, and etcfs rollout shows why. The check runs as root.\n"
             "etcfs edit, apply, import, together, restore and undo also run it before they save anything.\n"
@@ -379,8 +393,8 @@ const struct command cmd_service_starting = {
     .usage = "UNIT",
     .arguments = {{.type = ARG_TEXT}},
     .run = command_service_starting,
-    .help = "etcfs-starting@UNIT.service runs this before each start of a service that was added with\n"
-            "--restart.\n"
+    .help = "etcfs-starting@UNIT.service runs this before each start of a service that etcfs service add has\n"
+            "set up.\n"
             "\n"
             "Examples\n"
             "  etcfs service starting redis-server\n",

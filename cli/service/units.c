@@ -164,10 +164,13 @@ static enum cli_exit units_write_order(const struct local_service *service, bool
 	const char *with_start = arena_format(arena, "%sWants=%s\nAfter=%s\n", order, recorder, recorder);
 	struct words units = units_named(service->name, arena);
 	units_show(units, "PropagatesReloadTo", &units, arena);
+	/* Instances start before their wrapper, so its record may be newer than what they have read. A needless reload
+	 * is better than a missed one. */
+	bool records = service->restarts || units.count == 1;
 	enum cli_exit status = EXIT_OK;
 	for (size_t at = 0; at < units.count && status == EXIT_OK; at++)
 		status = units_write(units_order_path(units.all[at], service->name, arena),
-		                     at == 0 && service->restarts ? with_start : order, changed, arena);
+		                     at == 0 && records ? with_start : order, changed, arena);
 	return status;
 }
 

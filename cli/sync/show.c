@@ -124,6 +124,21 @@ static bool show_is_partly_applied(const Etcfs__Control__SyncPath *path)
 	return false;
 }
 
+/* These holds are about somebody's edit in the cluster, which only needs a correction. A push would discard it. */
+static bool show_has_refused_edit(const Etcfs__Control__SyncPath *path)
+{
+	for (size_t at = 0; at < path->n_files; at++) {
+		enum cause_code code = cause_find(path->files[at]->cause);
+		if (strstr(path->files[at]->reason, "'etcfs sync push'") != NULL) /* see refusal_decide() */
+			continue;
+		if (code == CAUSE_KEY_NOT_ROOTS || code == CAUSE_KEY_ACL || code == CAUSE_KEY_SETUID ||
+		    code == CAUSE_PRIVATE_IN_CLUSTER || code == CAUSE_OWNER_MISSING || code == CAUSE_BROKEN_LINK ||
+		    code == CAUSE_CHANGE_FAILS_CHECK)
+			return true;
+	}
+	return false;
+}
+
 /* The remedy of each cause is given once, for the first file or path that has it. */
 static void show_remedy(ProtobufCBinaryData path, const char *cause, bool is_shown[CAUSES], struct arena *arena)
 {
@@ -161,7 +176,7 @@ static void show_choices(const struct session *session, const Etcfs__Control__Sy
 	fprintf(stderr, "A file stays held until you fix the cause or choose which version to keep. These commands "
 	                "also accept a single file:\n");
 	fprintf(stderr, "  etcfs sync diff %s    show the differences\n", path);
-	if (may_push)
+	if (may_push && !show_has_refused_edit(held))
 		fprintf(stderr, "  etcfs sync push %s    keep this machine's version%s\n", path,
 		        show_is_partly_applied(held) ? ", which deletes the rejected lines on all machines" : "");
 	fprintf(stderr, "  etcfs sync pull %s    keep the cluster's version\n", path);

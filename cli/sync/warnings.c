@@ -2,6 +2,7 @@
 #include "cli/sync/warnings.h"
 
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <glob.h>
 #include <grp.h>
 #include <limits.h>
@@ -174,6 +175,26 @@ static void warn_of_bound_file(const struct synced *synced, struct arena *arena)
 	globfree(&processes);
 }
 
+/* The new files exist only in the check's own mount namespace. A container that is already running does not see them,
+ * and neither does one that a daemon starts. */
+static void warn_of_container_check(const char *check)
+{
+	static const char *const patterns[] = {
+	    "*podman exec *",  "*docker exec *",  "*docker run *", "*compose exec *", "*compose run *",
+	    "*nerdctl exec *", "*kubectl exec *", "*lxc exec *",   "*incus exec *",   "*lxc-attach *"};
+	if (strstr(check, " -i ") != NULL) /* It gets the files on standard input. */
+		return;
+	size_t at = 0, count = sizeof patterns / sizeof *patterns;
+	while (at < count && fnmatch(patterns[at], check, 0) != 0)
+		at++;
+	if (at < count)
+		command_warn(
+		    "the check '%s' runs in a container that sees the installed files instead of the new ones, so it "
+		    "will accept a bad change, and then refuse its correction; use 'podman run --rm' with the "
+		    "directory as a volume, or pass the files on standard input (see docs/recipes.md)",
+		    check);
+}
+
 /* ---- all warnings ---- */
 
 void warnings_print(const struct synced *synced, struct arena *arena)
@@ -187,6 +208,8 @@ void warnings_print(const struct synced *synced, struct arena *arena)
 			             groups.words[at]);
 	for (size_t at = 0; at < synced->reloads.count; at++)
 		warn_of_reload(synced->reloads.words[at], arena);
+	for (size_t at = 0; at < synced->checks.count; at++)
+		warn_of_container_check(synced->checks.words[at]);
 	if (synced_is_users(synced))
 		return;
 	if ((synced->tests.count != 0 || synced->is_staged) && control_access_of(synced->path) != CONTROL_ACCESS_NONE)
@@ -205,7 +228,8 @@ void warnings_run_checks(const struct synced *synced, struct arena *arena)
 {
 	for (size_t at = 0; at < synced->checks.count; at++) {
 		const char *command = synced->checks.words[at];
-		const char *failure = shell_run(&(struct shell_job){.command = command}, arena).failure;
+		const char *failure =
+		    shell_run(&(struct shell_job){.command = command, .is_like_unit = true}, arena).failure;
 		if (failure != NULL)
 			command_fail(EXIT_OK,
 			             "warning: the check '%s' %.*s on the current files; no changes will be synced "
@@ -214,7 +238,8 @@ void warnings_run_checks(const struct synced *synced, struct arena *arena)
 	}
 	for (size_t at = 0; at < synced->tests.count; at++) {
 		const char *command = synced->tests.words[at];
-		const char *failure = shell_run(&(struct shell_job){.command = command}, arena).failure;
+		const char *failure =
+		    shell_run(&(struct shell_job){.command = command, .is_like_unit = true}, arena).failure;
 		if (failure != NULL)
 			command_fail(EXIT_OK,
 			             "warning: the test '%s' %s on the current files; it cannot detect a bad change "

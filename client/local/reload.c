@@ -40,6 +40,7 @@ struct reload_unit {
 	const char *name; /* NULL: the value is another command */
 	const struct reload_form *form;
 	bool is_standby, has_exited, never_restarts;
+	bool only_revives;
 };
 
 static struct reload_unit reload_parse(const char *reload)
@@ -55,10 +56,11 @@ static struct reload_unit reload_parse(const char *reload)
 static const char *reload_script_of_unit(struct reload_unit unit, struct arena *arena)
 {
 	const struct reload_form *form = unit.form;
-	return arena_format(arena, "verb='%s' unit='%s' idle=%d may_start=%s has_exited=%s never_restarts=%s\n%s",
-	                    unit.is_standby && form->standby_verb != NULL ? form->standby_verb : form->verb, unit.name,
-	                    RELOAD_IDLE_SECONDS, form->restarts_failed && !unit.is_standby ? "yes" : "",
-	                    unit.has_exited ? "yes" : "", unit.never_restarts ? "yes" : "", reload_unit_script);
+	return arena_format(
+	    arena, "verb='%s' unit='%s' idle=%d may_start=%s has_exited=%s never_restarts=%s only_revives=%s\n%s",
+	    unit.is_standby && form->standby_verb != NULL ? form->standby_verb : form->verb, unit.name,
+	    RELOAD_IDLE_SECONDS, form->restarts_failed && !unit.is_standby ? "yes" : "", unit.has_exited ? "yes" : "",
+	    unit.never_restarts ? "yes" : "", unit.only_revives ? "yes" : "", reload_unit_script);
 }
 
 const char *reload_script(const char *reload, struct arena *arena)
@@ -67,17 +69,59 @@ const char *reload_script(const char *reload, struct arena *arena)
 	return unit.name != NULL ? reload_script_of_unit(unit, arena) : reload;
 }
 
-const char *reload_script_of_service(const struct local_service *service, uint32_t digest, struct arena *arena)
+static const struct reload_form reload_leave = {.verb = "", .restarts_failed = true};
+
+static bool reload_reports_exit(const struct shell_result *result, const char *unit, struct arena *arena)
+{
+	const char *report = arena_format(arena, "%s" RELOAD_EXITED ": see journalctl -u %s", unit, unit);
+	return result->output != NULL && strstr(result->output, report) != NULL;
+}
+
+struct shell_result reload_run_service(const struct local_service *service, struct service_reload *reload,
+                                       struct arena *arena)
 {
 	static const struct reload_form restart = {.verb = "try-restart --", .restarts_failed = true};
-	static const struct reload_form leave = {.verb = "", .restarts_failed = true};
 	struct reload_unit unit = reload_parse(arena_format(arena, "%s.service", service->name));
 	unit.never_restarts = !service->restarts;
-	if (service->restarts)
-		unit.form = services_started_with(service->name, digest) ? &leave : &restart;
-	if (unit.form == &restart) /* If the restart records nothing, the old record must not stand for the new run. */
+	unit.has_exited = reload->has_exited;
+	if ((service->restarts || reload->may_be_fresh) && services_started_with(service->name, reload->digest))
+		unit.form = &reload_leave;
+	else if (service->restarts)
+		unit.form = &restart;
+	if (unit.form != &reload_leave) /* The record must not stand for the files that the service reads next. */
 		services_forget_start(service->name);
-	return reload_script_of_unit(unit, arena);
+	const struct shell_job job = {
+	    .name = arena_format(arena, "the %s of %s", service->restarts ? "restart" : "reload", service->name),
+	    .command = reload_script_of_unit(unit, arena)};
+	const struct shell_result result = shell_run(&job, arena);
+	reload->has_exited =
+	    result.failure != NULL && (reload->has_exited || reload_reports_exit(&result, unit.name, arena));
+	return result;
+}
+
+bool reload_revive(const char *reload, struct arena *arena)
+{
+	struct reload_unit unit = reload_parse(reload);
+	if (unit.name == NULL || !unit.form->restarts_failed)
+		return false;
+	unit.form = &reload_leave;
+	unit.only_revives = true;
+	return shell_run(&(struct shell_job){.command = reload_script_of_unit(unit, arena)}, arena).failure == NULL;
+}
+
+static const char reload_loop_script[] =
+    "show() { timeout 2 systemctl show -P \"$1\" -- \"$unit\" 2>/dev/null; }\n"
+    "[ \"$(show SubState)\" = auto-restart ] && [ \"$(show Result)\" != success ] || exit 0\n"
+    "printf '%s keeps failing: see journalctl -u %s' \"$unit\" \"$unit\"; exit 1";
+
+const char *reload_find_loop(const char *reload, struct arena *arena)
+{
+	const struct reload_unit unit = reload_parse(reload);
+	if (unit.name == NULL)
+		return NULL;
+	const char *script = arena_format(arena, "unit='%s'\n%s", unit.name, reload_loop_script);
+	const struct shell_result result = shell_run(&(struct shell_job){.command = script}, arena);
+	return result.output != NULL && strstr(result.output, " keeps failing") != NULL ? result.output : NULL;
 }
 
 /* A unit that has crashed is `failed`, or has a Result. But a unit is also inactive while it waits for its turn or for
@@ -124,6 +168,17 @@ bool reload_is_stopped(const struct synced *synced)
 		has_unit |= unit != NULL;
 	}
 	return has_unit;
+}
+
+bool reload_revive_all(const struct synced *synced)
+{
+	AUTO_ARENA struct arena arena = {0};
+	bool has_revived = false;
+	if (synced->stopped_if != NULL && reload_condition_holds(synced->stopped_if, &arena))
+		return false;
+	for (size_t at = 0; at < synced->reloads.count; at++)
+		has_revived |= reload_revive(synced->reloads.words[at], &arena);
+	return has_revived;
 }
 
 bool reload_has_stopped_since(const struct synced *synced, int64_t changed_ns)
@@ -206,8 +261,7 @@ static void reload_run_unit(const struct synced *synced, const char *reload, con
 		return;
 	unit.is_standby = synced->stopped_if != NULL && reload_condition_holds(synced->stopped_if, arena);
 	reload_run_one(reload, reload_script_of_unit(unit, arena), result, arena);
-	const char *report = arena_format(arena, "%s" RELOAD_EXITED ": see journalctl -u %s", unit.name, unit.name);
-	if (!unit.has_exited && result->output != NULL && strstr(result->output, report) != NULL)
+	if (!unit.has_exited && reload_reports_exit(result, unit.name, arena))
 		*exited_units = arena_format(arena, "%s%s", *exited_units ?: "", word);
 }
 

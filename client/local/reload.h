@@ -30,6 +30,22 @@ bool reload_has_process(const char *reload, const uint32_t *pids, size_t count);
 bool reload_is_unit(const char *reload);
 /* The shell script for a value of --reload. A failed unit is started again, and a stopped one stays stopped. */
 const char *reload_script(const char *reload, struct arena *arena);
-/* The same for `etcfs service`. A running unit is restarted only if the service allows that, and if it was not started
- * with the files that have this digest. */
-const char *reload_script_of_service(const struct local_service *service, uint32_t digest, struct arena *arena);
+
+/* A check only protects a running service, and may even need one, for its socket or its RuntimeDirectory=. So after a
+ * failed check, this starts the unit of this value of --reload if it has failed. Returns whether it then runs. */
+bool reload_revive(const char *reload, struct arena *arena);
+/* The same for all units of a path, unless --stopped-if is true. Returns whether it has started any. */
+bool reload_revive_all(const struct synced *synced);
+/* A service can fail long after its reload. Returns a message if the unit of this value of --reload has done so and is
+ * waiting for an automatic restart, and otherwise NULL. */
+const char *reload_find_loop(const char *reload, struct arena *arena);
+
+struct service_reload {
+	uint32_t digest;   /* of the current files */
+	bool may_be_fresh; /* The service may have just started, and needs no reload if it did so with these files. */
+	bool has_exited;   /* As in reload_run(). Each call updates it. */
+};
+/* Reloads a service of `etcfs service`. A running unit is restarted only if the service allows that, and if it was not
+ * started with the current files. */
+struct shell_result reload_run_service(const struct local_service *service, struct service_reload *reload,
+                                       struct arena *arena);

@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # Runs `systemctl $verb $unit`. If the unit has failed or $has_exited, it is restarted instead, provided it $may_start.
+# So is a unit that waits for an automatic restart after a failure. With $only_revives, any other unit is an error.
 # The script is compiled into client/local/reload.c, which sets these variables.
 #
 # Restarts on request count towards a unit's start limit (systemd.unit(5), StartLimitBurst=), so a few quick saves
@@ -13,6 +14,7 @@
 
 unit() { systemctl "$@" -- "$unit"; }
 is_running() { case $(unit show -P ActiveState) in active | reloading) ;; *) false ;; esac; }
+is_looping() { [ "$(unit show -P SubState)" = auto-restart ] && [ "$(unit show -P Result)" != success ]; }
 
 fail() {
 	echo "$unit $1: see journalctl -u $unit" >&2
@@ -51,6 +53,8 @@ restart_failed() {
 	unit reset-failed && unit restart || exit
 }
 
+[ -z "$only_revives" ] || unit is-failed --quiet || is_looping || exit
+
 was_running='' instances=''
 if is_running; then
 	was_running=yes has_exited=''
@@ -58,7 +62,7 @@ if is_running; then
 fi
 
 # For `etcfs service`: an empty verb leaves a running unit alone, and $never_restarts forbids the fallback to a restart.
-if [ "$has_exited" ] || unit is-failed --quiet; then
+if [ "$has_exited" ] || unit is-failed --quiet || { [ "$may_start" ] && is_looping; }; then
 	restart_failed
 elif [ "$never_restarts" ] && [ "$was_running" ] && [ "$(unit show -P CanReload)" = no ]; then
 	fail "cannot reload, and was added without --restart"

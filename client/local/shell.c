@@ -26,6 +26,9 @@ enum {
 
 static _Noreturn void shell_become(const struct shell_job *job, const struct capture *capture, struct arena *arena)
 {
+	/* sd_booted(3). Without a PATH, the default below applies, which has the same directories as systemd's. */
+	if (job->is_like_unit && access("/run/systemd/system", F_OK) == 0 && (clearenv() != 0 || chdir("/") != 0))
+		_exit(SHELL_NOT_STARTED);
 	const char *path = getenv("PATH");
 	setenv("PATH",
 	       arena_format(arena, "%s:/usr/sbin:/sbin",

@@ -106,9 +106,9 @@ CAUSE(REJECTED, "rejected-by-etcfsd", ERROR, WHEN_FIXED, PULL | REVOCATION, "Fix
       "etcfsd rejected the change: {error}")
 
 /* ---- the cluster's version cannot be applied ---- */
-CAUSE(KEY_NOT_ROOTS, "key-not-roots", RULE, WHEN_FIXED, PUSH, "Push to replace the key, or delete it.",
-      "its key in the cluster is not owned by root:root, so it is not trusted; run 'etcfs sync push' to replace the "
-      "key, or delete it")
+CAUSE(KEY_NOT_ROOTS, "key-not-roots", RULE, WHEN_FIXED, PUSH, "Review it, and give it to root:root on the mount.",
+      "its key in the cluster is not owned by root:root, so it is not trusted; if you trust its content, run 'chown "
+      "root:root' on it on the mount, and then set its owner in the synced directory; otherwise undo that change")
 CAUSE(KEY_SHARED, "key-shared", RULE, WHEN_FIXED, PUSH, "Delete the key, and create the file on the mount.",
       "etcd clients can change its key in the cluster, so it is not trusted; delete the key and recreate the file on "
       "the mount")

@@ -297,6 +297,33 @@ static void trial_hold_others(const struct policy *policy, const struct trial *t
 	tree_fit(policy->names);
 }
 
+/* Whether a person has chosen each of the steps with `etcfs sync pull`. */
+static bool trial_is_pulled(const struct policy *policy, const struct trial *trial)
+{
+	FOR_EACH_NAME(name, policy->names)
+		if (trial_has(trial, name) && !name->decision.is_chosen)
+			return false;
+	return policy->choice != NULL && !policy->choice->is_only_for_added;
+}
+
+/* A check that fails in the same way on the installed files has not judged the change. It may be unable to see the new
+ * files, or need a service that has failed. Access files have their own rules, which never install such a version. */
+static enum err trial_is_unjudged(const struct policy *policy, const struct checker *checker, const struct trial *trial,
+                                  const struct shell_result *with, bool *ret_is_unjudged, struct problem *problem)
+{
+	struct shell_result without;
+	*ret_is_unjudged = false;
+	FOR_EACH_NAME(name, policy->names)
+		if (name_controls_access(name))
+			return ERR_OK;
+	if (trial->step != STEP_APPLY || with->timed_out)
+		return ERR_OK;
+	TRY(checker->run(checker->argument, &(struct trial){.part = TRIAL_NONE}, &without, problem));
+	*ret_is_unjudged = without.failure != NULL && strcmp(with->failure, without.failure) == 0 &&
+	                   strcmp(with->output ?: "", without.output ?: "") == 0;
+	return ERR_OK;
+}
+
 /*
  * Runs the path's checks for the steps of one direction. If they fail, all of those steps are held, except for changes
  * of access files that pass on their own. Each later round runs the checks again.
@@ -304,6 +331,7 @@ static void trial_hold_others(const struct policy *policy, const struct trial *t
  *    checked again without those, as other machines would get them. If only that fails, they need a held file.
  *  - An incoming change is checked on top of the local files. Unpublished edits are left out only if the local files
  *    are already failing, because files that pass must not be broken by a change that only passes without them.
+ *  - A pull overrides a check that has not judged the change. The checks run again before the reload.
  *  - If an incoming access file fails, the lines that it removes are still removed where the checks allow it, because
  *    that may be a revocation. The rest of the file is held as partly applied.
  */
@@ -324,6 +352,15 @@ enum err trial_check(const struct policy *policy, enum step step, struct checker
 	}
 	if (result.failure == NULL)
 		return ERR_OK;
+	bool is_unjudged;
+	TRY(trial_is_unjudged(policy, checker, &trial, &result, &is_unjudged, ret_problem));
+	if (is_unjudged && trial_is_pulled(policy, &trial))
+		return ERR_OK;
+	if (is_unjudged)
+		result.failure = arena_format(policy->arena,
+		                              "%s; it fails in the same way on the installed files, so if the change "
+		                              "is correct, run 'etcfs sync pull %s' on that machine",
+		                              result.failure, policy->synced->path);
 	trial.part = TRIAL_NONE;
 	trial.sudoers = bytes_of_string(policy->ask->sudoers(policy->arena));
 	if (!result.timed_out)

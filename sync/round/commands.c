@@ -226,6 +226,14 @@ static bool commands_delay_reload(const struct round *round)
 	       round->watcher->unrest_ms(round->watcher->argument) < SETTLE_MS;
 }
 
+static bool commands_revive(struct round *round)
+{
+	uint64_t began_ms = commands_begin(round, reload_count(round->synced));
+	bool has_revived = reload_revive_all(round->synced);
+	commands_end(round, began_ms, &(struct shell_result){0});
+	return has_revived;
+}
+
 /* A reload or a test puts all local files into effect, including edits that are held. So unless this round has already
  * checked the files as they are, the checks run now. If they fail, the reload stays due for the next round. */
 bool commands_may_reload(struct round *round)
@@ -233,6 +241,8 @@ bool commands_may_reload(struct round *round)
 	const struct setting_list *reloads = &round->synced->reloads;
 	struct shell_result result =
 	    round->files == FILES_UNCHECKED ? commands_run_checks(round, NULL) : (struct shell_result){0};
+	if (result.failure != NULL && !result.timed_out && commands_revive(round))
+		result = commands_run_checks(round, NULL);
 	if (result.failure == NULL)
 		return true;
 	round->state.output = result.output;
@@ -253,6 +263,9 @@ void commands_reload(struct round *round)
 		for (size_t at = 0; at < state->names.count; at++)
 			state->names.all[at]->saved.rewrites = 0;
 	}
+	const struct setting_list *reloads = &round->synced->reloads;
+	for (size_t at = 0; at < reloads->count && round->is_asked && !state->reload_is_due; at++)
+		round->restart_loop = round->restart_loop ?: reload_find_loop(reloads->words[at], &round->arena);
 	if (!state->reload_is_due || names_have(&state->names, name_is_staged))
 		return;
 	if (commands_delay_reload(round)) {

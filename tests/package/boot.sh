@@ -9,6 +9,7 @@ mount --make-rprivate /
 mount --bind . .
 cd "$1" # the directory that is mounted now
 
+[ ! -e .host-usr ] || mount --bind -o ro /usr usr # see bare.py
 mount -t proc proc proc
 mount --bind proc/sys proc/sys
 mount -o remount,bind,ro proc/sys
@@ -37,4 +38,4 @@ pivot_root . .before
 exec /usr/bin/env -i container=etcfs-test PATH=/usr/sbin:/usr/bin:/sbin:/bin \
 	setpriv --bounding-set=-sys_module,-sys_time,-sys_rawio,-syslog,-mac_admin,-mac_override,-sys_boot \
 	sh -c 'umount -l /.before && rmdir /.before && mount --make-rshared / &&
-		exec /sbin/init --log-target=null --show-status=no' </dev/null
+		exec /lib/systemd/systemd --log-target=null --show-status=no' </dev/null

@@ -61,9 +61,9 @@ class Machine:
     def __truediv__(self, path):
         return self.root / path
 
-    def make(self, archive):
+    def make(self):
         self.root.mkdir()
-        sh(f"tar -xf {archive} -C {self.root} --exclude='./dev/*'")
+        self.site.fill(self.root)
         self.site.plug(self)
 
     def boot(self, question="systemctl is-system-running"):
@@ -135,8 +135,12 @@ class Site:
     mount_points = ("etc.d",)
 
     def __init__(self, suite, package, count):
-        self.archive, self.switch = make_root(suite, package, self.tools, self.spares), f"etcfs-{os.getpid()}"
-        self.count, self.machines = count, []
+        """Without a suite, a subclass fills the machines' roots itself."""
+        self.archive = suite and make_root(suite, package, self.tools, self.spares)
+        self.switch, self.count, self.machines = f"etcfs-{os.getpid()}", count, []
+
+    def fill(self, root):
+        sh(f"tar -xf {self.archive} -C {root} --exclude='./dev/*'")
 
     def __enter__(self):
         self.place = tempfile.TemporaryDirectory(prefix="etcfs-package-")
@@ -146,7 +150,7 @@ class Site:
                f"ip -n {self.switch} link set switch up")
             for number in range(1, self.count + 1):
                 self.machines.append(Machine(self, number))
-                self.machines[-1].make(self.archive)
+                self.machines[-1].make()
                 self.machines[-1].boot()
         except BaseException:
             self._clean()

@@ -181,5 +181,24 @@ def a_check_that_could_not_see_the_files_is_refused(site):
         expect("--check on these files" in said, said)
 
 
+def a_pull_overrides_only_a_check_that_has_not_judged_the_change(site):
+    """Like one in a container, this check does not see the new files: it reads a copy that the reload makes."""
+    blind = "--check '! grep -s bad $ROOT/seen' --reload 'cp /etc/app/main $ROOT/seen'"
+    with site.syncing(1, APP, blind) as (a,):
+        for text in "bad", "corrected":
+            save(site[1] / "app/main", text)
+            a.sh("etcfs rollout --wait /app", status=int(text != "bad"))
+        a.wait_held("/etc/app/main", "run 'etcfs sync pull /etc/app'")
+        a.sync("pull --yes /etc/app", status=None)
+        expect(a.text("app/main") == "corrected" and a.sh("cat $ROOT/seen") == "bad", "it is installed, not reloaded")
+        said = a.sync("add --yes /etc/app --check 'podman exec proxy nginx -t'")
+        expect("sees the installed files" in said, said)
+    with site.syncing(1, APP, CHECK) as (a,):
+        save(site[1] / "app/main", "bad")
+        a.wait_held("/etc/app/main", "exited with status 3")
+        a.sync("pull --yes /etc/app", status=1)
+        expect(a.text("app/main") == "good\n" and "pull" not in a.holds()["/etc/app/main"], "a judged change stays out")
+
+
 if __name__ == "__main__":
     run(Site(1), *cases_in(sys.modules[__name__]), needs=["visudo", "sshd", "ssh-keygen"])

@@ -4,6 +4,7 @@
 
 import contextlib
 import json
+import re
 import sys
 
 from lib.cluster import Cluster
@@ -15,7 +16,7 @@ from lib.synced import ARRIVAL_SECONDS
 from sync.test_keys import ObservedSite
 
 # $ROOT/units/UNIT.PROPERTY is a property. A restart runs the command of the etcfs-starting@ unit that a drop-in
-# wants, and fails while `crashes` exists.
+# wants, and fails while `crashes` exists. A reload fails while `busy` exists.
 SYSTEMCTL = r"""#!/bin/sh
 cd "$ROOT/units"; for unit; do :; done
 case "$1 $2" in
@@ -24,7 +25,7 @@ case "$1 $2" in
 "--quiet disable") rm enabled ;;
 "--quiet is-"*) test -e enabled ;;
 is-failed*) test -e "$unit.failed" ;;
-try-reload*) echo reload >>calls ;;
+try-reload*) echo reload >>calls; [ ! -e busy ] ;;
 restart* | try-restart*)
     echo restart >>calls; [ -e crashes ] || rm -f "$unit.failed"
     [ -e masked ] || sed -n 's/^Wants=etcfs-starting@\(.*\).service/etcfs service starting \1/p' \
@@ -76,6 +77,64 @@ def a_service_is_restarted_only_for_other_files_than_it_started_with(site):
             a.sh("touch $ROOT/units/masked; for text in third other; do echo $text >app/conf; "
                  "etcfs rollout --wait /app; done")
             expect(load(a.root / "units/calls") == "restart\n" * 6, "a start that was not recorded counts as unknown")
+
+
+def a_service_that_has_just_started_is_not_reloaded(site):
+    with _machine(site) as a:
+        a.sh("etcfs service add app; systemctl restart app.service; rm $ROOT/units/calls")
+        with _watching(site, a):
+            expect(not (a.root / "units/calls").exists(), "it has started with these files")
+            a.sh("for text in other good; do echo $text >app/conf; etcfs rollout --wait /app; done")
+            expect(load(a.root / "units/calls") == "reload\n" * 2, "a return to those files is reloaded")
+
+
+def a_failed_reload_is_repeated_and_a_restart_loop_is_reported(site):
+    with _machine(site) as a:
+        a.sh("etcfs service add app")
+        with _watching(site, a):
+            a.sh("touch $ROOT/units/busy app/conf; ! etcfs rollout --wait /app; rm $ROOT/units/busy")
+            until(lambda: "failed" not in site[1].etcfs("rollout", "/app", status=None), ARRIVAL_SECONDS, "a retry")
+            said = a.sh("cd $ROOT/units; etcfs rollout --wait /app; echo auto-restart >app.service.SubState; "
+                        "echo exit-code >app.service.Result; etcfs rollout --wait /app", 1)
+            expect("app.service keeps failing" in said, said)
+
+
+def a_failed_service_is_started_although_its_check_needs_it(site):
+    with _machine(site) as a:
+        a.sh("etcfs service add app --check 'test ! -e $ROOT/units/app.service.failed'")
+        with _watching(site, a):
+            a.sh("cd $ROOT/units; rm calls; touch app.service.failed /etc/app/conf; etcfs rollout --wait /app")
+            expect(load(a.root / "units/calls") == "restart\n", "it is started, and then needs no reload")
+
+
+def files_that_change_during_each_check_are_never_reloaded(site):
+    with _machine(site) as a:
+        a.sh("etcfs service add app --check 'test ! -e $ROOT/writes || date +%N >/etc/app/stamp'")
+        with _watching(site, a):
+            a.sh("rm $ROOT/units/calls; touch $ROOT/writes app/conf")
+            until(lambda: "/app/stamp is rewritten" in site[1].etcfs("rollout", "/app", status=None), ARRIVAL_SECONDS,
+                  "the runs end, and the report names the file")
+            expect(not (a.root / "units/calls").exists(), "no unchecked version is reloaded")
+            a.sh("rm $ROOT/writes; echo other >app/conf; etcfs rollout --wait /app")
+
+
+def after_a_second_typo_the_advice_restores_the_last_good_files(site):
+    with _machine(site) as a:
+        a.sh("etcfs service add app --check '! grep typo /etc/app/conf'")
+        with _watching(site, a):
+            said = a.sh("echo typo 1 >app/conf; etcfs rollout --wait /app", 1)
+            expect("'etcfs undo /app'" in said, said)
+            said = a.sh("echo typo 2 >app/conf; etcfs rollout --wait /app", 1)
+            advice = re.search(r"run '(etcfs restore --at \d+ /app)'", " ".join(said.split()))
+            expect(advice, said)
+            a.sh(f"{advice[1]} --yes; etcfs rollout --wait /app; grep -x good app/conf")
+
+
+def add_names_a_dropped_path_and_tries_the_check_as_a_unit_would(site):
+    with _machine(site) as a:
+        a.sh("mkdir -p /run/systemd/system; ln -s /bin/true check; etcfs service add app")
+        said = a.sh("etcfs service add app /other --check ./check")
+        expect("/app is no longer watched" in said and "./check: not found" in said, said)
 
 
 def _old_drop_in(machine):

@@ -1,0 +1,296 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""What any check and reload must do, for both ways to run a service, under the real systemd.
+
+With `etcfs service add`, the service reads the mount. With `etcfs sync add`, it reads a checked copy. People edit on
+the mount in both cases. Each case runs for both ways, and expects the same, except where it asks `is_copy`: no watcher
+can keep a saved file from a service that reads it. tests/sync/test_mounted_services.py has the cheap cases for CI.
+"""
+
+import itertools
+
+from bare import Bare
+from containers import need_control_groups
+from lib.harness import expect
+from lib.runner import Group, run_groups
+
+# The service rejects the words `typo` and `crash`, but its check knows only the first.
+LOAD = """#!/bin/sh
+echo $1 >>/var/log/$NAME
+! grep -qs -e typo -e crash $DIR/conf && [ ! -e /run/$NAME.busy ] || exit
+[ ! -e /run/$NAME.hangs ] || sleep 600
+cp $DIR/conf /run/$NAME.loaded
+"""
+UNIT = """[Service]
+Environment=NAME={name} DIR={folder}
+ExecStart=/bin/sh -c '/opt/load start && exec sleep infinity'
+ExecReload=/opt/load reload
+{more}
+[Install]
+WantedBy=multi-user.target
+"""
+NUMBERS = itertools.count(1)
+
+
+class Way(Bare):
+    def __init__(self, is_copy):
+        super().__init__()
+        self.is_copy = is_copy
+
+    def fill(self, root):
+        super().fill(root)
+        (root / "opt/load").write_text(LOAD, encoding="ascii")
+        (root / "opt/load").chmod(0o755)
+
+
+class Service:
+    """A running unit that has been set up in one of the two ways. In its texts, NAME and DIR stand for its own."""
+
+    def __init__(self, way, *lines, check="! grep -s typo DIR/conf", restarts=False, options="", is_added=True):
+        self.way, self.name = way, f"app{next(NUMBERS)}"
+        self.saved = f"/etc.d/{self.name}"
+        self.folder = f"/etc/{self.name}" if way.is_copy else self.saved
+        way.install(f"/etc/systemd/system/{self.name}.service",
+                    UNIT.format(name=self.name, folder=self.folder, more=self._fill("\n".join(lines))))
+        self.run(f"mkdir -p {self.saved} DIR && echo first | tee {self.saved}/conf >DIR/conf && "
+                 "systemctl enable --now NAME")
+        self.wait_loaded("first")
+        if is_added:
+            self.add(check, restarts, options)
+            self.wait_state("done")
+
+    def _fill(self, text):
+        return text.replace("NAME", self.name).replace("DIR", self.folder)
+
+    def run(self, command, status=0):
+        return self.way.run(self._fill(command), status)
+
+    def wait(self, command, what):
+        self.way.wait(self._fill(command), f"{self.name}: {what}")
+
+    def add(self, check, restarts=False, options="", status=0):
+        reload = "'systemctl restart NAME'" if restarts else "NAME"
+        return self.run(f"cd /root; etcfs sync add --yes DIR --check '{check}' --reload {reload} {options}"
+                        if self.way.is_copy else
+                        f"cd /root; etcfs service add NAME DIR --check '{check}'{' --restart' * restarts}", status)
+
+    def save(self, text):
+        self.run(f"echo {text} >{self.saved}/conf")
+
+    def runs(self):
+        return self.run("cat /var/log/NAME").split()
+
+    def report(self):
+        return " ".join(self.run("etcfs rollout /NAME", None).split())
+
+    def wait_state(self, state):
+        self.wait(f"etcfs rollout /NAME | grep -E '^n1 +(sync|watch) .*\\b{state}\\b'", f"its state is {state}")
+        return self.report()
+
+    def wait_loaded(self, text):
+        """Does not run `etcfs rollout`, whose questions make sync try again."""
+        self.wait(f"grep -x {text} /run/NAME.loaded && systemctl is-active NAME", f"it runs with '{text}'")
+
+    def change(self, text):
+        self.save(text)
+        self.wait_loaded(text)
+        self.wait_state("done")
+
+
+def a_good_save_is_reloaded_once(way):
+    service = Service(way)
+    before = service.runs()
+    service.change("second")
+    expect(service.runs() == [*before, "reload"], service.runs())
+
+
+def a_typo_is_reported_and_not_reloaded(way):
+    service = Service(way)
+    before = service.runs()
+    service.save("a typo")
+    expect("a typo" in service.wait_state("check_failed") and service.runs() == before, "it shows the check's output")
+    expect(("typo" in service.run("cat DIR/conf")) != way.is_copy, "a program that reads the file at each use")
+
+
+def a_typo_that_is_saved_during_the_check_never_reaches_the_service(way):
+    """Each check passes, and then waits for the next save. The last of these saves is the typo."""
+    service = Service(way, check="! grep -s typo DIR/conf && { [ ! -p /run/NAME.gate ] || cat /run/NAME.gate; }")
+    service.run("mkfifo /run/NAME.gate")
+    service.save("version0")
+    for text in "version1", "version2", "version3":
+        service.run(f"exec 3>/run/NAME.gate; echo {text} >{service.saved}/conf; mkfifo /run/NAME.new; "
+                    "mv /run/NAME.new /run/NAME.gate")
+    service.run(f"exec 3>/run/NAME.gate; echo typo >{service.saved}/conf; rm /run/NAME.gate")
+    service.wait("etcfs rollout /NAME 2>&1 | grep typo", "the typo is reported")
+    expect(service.run("systemctl show -P ReloadResult NAME") == "success\n", "no reload has seen the typo")
+
+
+def a_mistake_that_no_check_catches_is_reverted_only_by_a_test(way):
+    service = Service(way, restarts=True, options="--test true --test-timeout 3s")
+    service.save("crash")
+    if way.is_copy:
+        service.wait("[ $(grep -c start /var/log/NAME) -ge 3 ] && grep -x first DIR/conf && systemctl is-active NAME",
+                     "it runs with its previous files again")
+    else:
+        service.wait_state("reload_failed")
+
+
+def a_failed_reload_is_repeated(way):
+    service = Service(way)
+    service.run("touch /run/NAME.busy")
+    service.save("second")
+    service.wait_state("reload_failed")
+    service.run("rm /run/NAME.busy")
+    service.wait_loaded("second")
+
+
+def a_check_that_fails_for_a_local_reason_is_repeated(way):
+    service = Service(way, check="[ ! -e /run/NAME.obstacle ]")
+    service.run("touch /run/NAME.obstacle")
+    service.save("second")
+    service.wait_state("check_failed")
+    service.run("rm /run/NAME.obstacle")
+    service.wait_loaded("second")
+
+
+def a_failed_service_is_started_although_its_check_needs_it(way):
+    service = Service(way, "RuntimeDirectory=NAME", check="ls -d /run/NAME")
+    service.run("systemctl kill --signal KILL NAME")
+    service.wait("systemctl is-failed NAME", "it has failed")
+    service.save("second")
+    if way.is_copy:
+        expect(f"etcfs sync pull {service.folder}" in service.wait_state("check_failed"), "it advises one command")
+        service.run("etcfs sync pull --yes DIR")
+    service.wait_loaded("second")
+    service.wait_state("done")
+
+
+def a_service_that_dies_of_its_reload_is_started_again(way):
+    """To systemd, a service that SIGHUP has ended looks as if it was stopped on purpose."""
+    service = Service(way, "ExecReload=", "ExecReload=/bin/kill -HUP $MAINPID", "Restart=on-failure")
+    service.change("second")
+
+
+def a_restart_loop_is_not_done(way):
+    service = Service(way, "Restart=on-failure", "RestartSec=1h")
+    service.run("systemctl kill --signal KILL NAME")
+    expect("keeps failing" in service.wait_state("reload_failed"), "it says why")
+    service.change("second")
+
+
+def a_stopped_service_stays_stopped(way):
+    service = Service(way)
+    service.run("systemctl stop NAME")
+    service.save("second")
+    service.run("etcfs rollout --wait /NAME && grep -x second DIR/conf && ! systemctl is-active NAME")
+
+
+def nothing_is_restarted_for_the_same_contents(way):
+    service = Service(way, restarts=True)
+    before = service.runs()
+    service.run(f"cd {service.saved}; echo draft >.conf.swp; rm .conf.swp; touch conf; echo first >conf; "
+                "etcfs rollout --wait /NAME")
+    expect(service.runs() == before, service.runs())
+
+
+def a_service_that_rewrites_its_own_file_is_reported_and_left_alone(way):
+    service = Service(way, "ExecReload=/bin/sh -c 'date +%%N >DIR/stamp'", is_added=False)
+    service.add("true")
+    service.save("second")
+    service.wait("etcfs rollout /NAME 2>&1 | grep 'NAME/stamp.*rewrit'", "the report names the file")
+    before = len(service.runs())
+    service.save("third")
+    service.wait_loaded("third")
+    service.wait("etcfs rollout /NAME 2>&1 | grep 'NAME/stamp.*rewrit'", "the file is still reported")
+    expect(len(service.runs()) <= before + 2, f"the runs have ended: {service.runs()}")
+
+
+def a_reload_that_hangs_fails_after_a_minute(way):
+    service = Service(way, "TimeoutStartSec=1h")
+    service.run("touch /run/NAME.hangs")
+    service.save("second")
+    service.wait("etcfs rollout /NAME 2>&1 | grep 'reload.*timed out'", "the reload is named")
+
+
+def a_second_directory_does_not_silently_end_the_first(way):
+    service = Service(way)
+    said = service.run("mkdir /etc.d/NAME-more && " + ("etcfs sync add /etc/NAME-more --reload NAME" if way.is_copy else
+                                                       "etcfs service add NAME /NAME-more"))
+    if f"/{service.name} is no longer watched" not in said:
+        service.change("second")
+
+
+def a_check_that_needs_the_callers_shell_causes_a_warning(way):
+    service = Service(way, is_added=False)
+    service.run("ln -s /bin/true /root/NAME")
+    for check in "./NAME", "$HOME/NAME":
+        expect("warning: the check" in service.add(check), f"{check} cannot work in a unit")
+    said = service.add("/root/NAME")
+    expect("warning: the check" not in said, f"an absolute path works: {said}")
+
+
+def a_file_of_the_services_group_arrives_or_the_advice_keeps_it(way):
+    service = Service(way)
+    service.run(f"umask 027; setpriv --regid app --clear-groups sh -c 'echo secret >{service.saved}/key'")
+    if way.is_copy:
+        said = service.wait_state("held") + service.run("etcfs sync | grep -A 99 DIR", None)
+        expect("chown root:root" in said and f"push {service.folder}" not in said, said)
+        service.run(f"chown root:root {service.saved}/key")
+        service.wait("chgrp app DIR/key", "the file is installed")
+    service.wait_state("done")
+    expect(service.run("stat -c %G DIR/key; cat DIR/key") == "app\nsecret\n", "the service can read it")
+
+
+def a_directory_can_be_empty_and_the_service_can_be_installed_later(way):
+    service = Service(way, is_added=False)
+    service.run(f"systemctl stop NAME && rm -r DIR && mkdir -p {service.saved} && rm -f {service.saved}/conf")
+    if way.is_copy:
+        service.run("mv /etc/systemd/system/NAME.service /root/NAME.unit && systemctl daemon-reload")
+    service.add("/opt/NAME-check", status=int(way.is_copy))  # sync reports a hold
+    service.save("second")
+    service.wait_state("check_failed")
+    service.run("ln -s /bin/true /opt/NAME-check")
+    if way.is_copy:
+        service.run("mv /root/NAME.unit /etc/systemd/system/NAME.service && systemctl daemon-reload")
+    service.wait("grep -x second DIR/conf", "the file is there")
+    service.run("systemctl start NAME")
+    service.wait_loaded("second")
+    service.wait_state("done")
+
+
+def a_boot_reloads_nothing_and_only_a_copy_survives_a_typo(way):
+    reloaded, restarted, mistyped = Service(way), Service(way, restarts=True), Service(way)
+    for service in reloaded, restarted:
+        service.change("second")
+    mistyped.save("typo")
+    mistyped.wait_state("check_failed")
+    way.run("rm /var/log/app*")
+    way.reboot()
+    for service in reloaded, restarted:
+        service.wait_state("done")
+        expect(service.runs() == ["start"], service.runs())
+    if way.is_copy:
+        mistyped.wait_loaded("first")
+    else:
+        mistyped.wait("systemctl is-failed NAME", "it cannot start")
+    mistyped.run("etcfs undo --yes /NAME")
+    mistyped.wait_loaded("first")
+
+
+SIDE_BY_SIDE = (a_reload_that_hangs_fails_after_a_minute, a_good_save_is_reloaded_once,
+                a_typo_is_reported_and_not_reloaded, a_typo_that_is_saved_during_the_check_never_reaches_the_service,
+                a_mistake_that_no_check_catches_is_reverted_only_by_a_test, a_failed_reload_is_repeated,
+                a_check_that_fails_for_a_local_reason_is_repeated,
+                a_failed_service_is_started_although_its_check_needs_it,
+                a_service_that_dies_of_its_reload_is_started_again, a_restart_loop_is_not_done,
+                a_stopped_service_stays_stopped, nothing_is_restarted_for_the_same_contents,
+                a_service_that_rewrites_its_own_file_is_reported_and_left_alone,
+                a_second_directory_does_not_silently_end_the_first,
+                a_check_that_needs_the_callers_shell_causes_a_warning,
+                a_file_of_the_services_group_arrives_or_the_advice_keeps_it,
+                a_directory_can_be_empty_and_the_service_can_be_installed_later)
+
+if __name__ == "__main__":
+    run_groups(*(Group(Way(label == "sync"), *cases, label=label, jobs=3) for label in ("watcher", "sync")
+                 for cases in (SIDE_BY_SIDE, [a_boot_reloads_nothing_and_only_a_copy_survives_a_typo])),
+               needs=["systemctl", "ip", "nsenter", "unshare"], prepare=need_control_groups)
