@@ -50,6 +50,19 @@ def expect_served(site, text, path="/etc.d/sites/test.conf"):
     wait_for(site[2], "curl -s http://127.0.0.1:8080/", text)
 
 
+def nginx_starts_from_its_checked_copy_despite_a_typo(site):
+    site[2].run("systemctl start nginx")
+    wait_for(site[2], "test -s /run/nginx.pid && echo started", "started")  # before that, a reload would end it
+    paste(site[2], block(SOFTWARE, "A checked copy", "mkdir"))
+    expect_served(site, "from-the-copy")
+    site[1].run("echo typo >>/etc.d/sites/test.conf")
+    wait_for(site[1], "etcfs rollout /sites", "check_failed")
+    site[2].run("systemctl restart nginx")
+    wait_for(site[2], "curl -s http://127.0.0.1:8080/", "from-the-copy")
+    expect_served(site, "corrected")
+    site[2].run("etcfs sync remove /etc/sites && rm -r /etc/sites /etc.d/sites /etc/nginx/conf.d/etcfs.conf")
+
+
 def nginx_follows_the_files_of_another_machine(site):
     site[2].run("systemctl start nginx")
     wait_for(site[2], "test -s /run/nginx.pid && echo started", "started")  # before that, a reload would end it
@@ -122,6 +135,6 @@ def a_job_of_cron_runs_on_one_machine(site):
     expect(site[1].run("cat /etc.d/reports") == "made\n", "the job ran once")
 
 
-CASES = (nginx_follows_the_files_of_another_machine, a_command_reloads_nginx,
-         nginx_follows_a_linked_directory_and_leaves_it,
+CASES = (nginx_starts_from_its_checked_copy_despite_a_typo, nginx_follows_the_files_of_another_machine,
+         a_command_reloads_nginx, nginx_follows_a_linked_directory_and_leaves_it,
          a_user_logs_in_and_has_sudo_also_without_the_daemon, a_job_of_cron_runs_on_one_machine)

@@ -44,6 +44,7 @@ SYNC_TESTS_EXHAUSTIVE = \
 	tests/sync/test_recovered.py \
 	tests/sync/test_reverts.py \
 	tests/sync/test_services.py \
+	tests/sync/test_signed.py \
 	tests/sync/test_undo_edits.py
 SYNC_TESTS_LONG = \
 	tests/sync/test_crash_long.sh \

@@ -1,0 +1,60 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""The recipe for signed deployments, from the text of docs/recipes.md. One machine is CI, and another is a server."""
+
+from lib.harness import expect, save, until
+from lib.runner import run
+from lib.synced import ARRIVAL_SECONDS, Site
+from package.manual import Page
+
+LIST_TREE, DEPLOY, CHECK, SET_UP = (item.text for item in Page("docs/recipes.md").take("Signed deployments"))
+UNSIGNED_CHANGES = ("echo other >a.conf", "echo new >b.conf", "rm a.conf", "chmod 666 a.conf",
+                    "ln -s /etc/shadow b.conf", "mkdir sub", "echo 9999999999 >.serial", "rm .signature")
+
+
+def _install(machine, name, text):
+    save(machine.root / "bin" / name, text + "\n")
+    (machine.root / "bin" / name).chmod(0o755)
+
+
+def _deploy(ci, text):
+    ci.sh(f"cd $ROOT; mkdir -p sites; echo {text} >sites/a.conf; {DEPLOY}")
+
+
+def _expect_refused(server, what):
+    said = server.sh("etcfs rollout --wait /sites", 1)
+    expect("check_failed" in said and server.text("sites/a.conf") == "second\n", f"{what}: {said}")
+
+
+def a_server_installs_only_what_ci_has_signed_last(site):
+    node = site[1]
+    with site.machines(2) as (ci, server):
+        for machine in ci, server:
+            _install(machine, "list-tree", LIST_TREE)
+        _install(server, "check-signed", CHECK)
+        _install(server, "nginx", "#!/bin/sh")
+        _install(server, "systemctl", '#!/bin/sh\n[ "$1" != is-failed ]')
+        ci.sh(f"cd $ROOT; ssh-keygen -q -t ed25519 -N '' -f deploy-key; cp deploy-key.pub {server.root}")
+        _deploy(ci, "first")
+        server.sh(f"cd $ROOT; {SET_UP}")
+        server.serve()
+        server.wait_for("sites/a.conf", "first\n")
+        first = node.status()["revision"]
+        until(lambda: ci.sh("[ $(date +%s) -gt $(cat $ROOT/sites/.serial) ] && echo later || :"), ARRIVAL_SECONDS,
+              "the serial number has grown")
+        _deploy(ci, "second")
+        server.wait_for("sites/a.conf", "second\n")
+        server.sh("etcfs rollout --wait /sites")
+        second = node.status()["revision"]
+        for change in UNSIGNED_CHANGES:
+            ci.sh(f"cd {node / 'sites'}; {change}")
+            _expect_refused(server, change)
+            node.etcfs("restore", "--yes", "--at", second, "/sites")
+        node.etcfs("restore", "--yes", "--at", first, "/sites")
+        _expect_refused(server, "an older signed version")
+        _deploy(ci, "first")
+        server.wait_for("sites/a.conf", "first\n")
+
+
+if __name__ == "__main__":
+    run(Site(1), a_server_installs_only_what_ci_has_signed_last, needs=["ssh-keygen"])
