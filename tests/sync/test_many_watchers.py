@@ -21,6 +21,9 @@ def watchers_leave_room_for_commands_and_sync(site):
             until(lambda: [load(path) for path in ran.iterdir()] == [text] * WATCHERS_MAX, SECONDS,
                   f"each watcher has seen {text!r}")
 
+        def wait_rollout(path):
+            node.etcfs("rollout", "--wait", "--timeout", f"{int(scaled(SECONDS))}s", path, seconds=2 * SECONDS)
+
         save(node / "conf", "one\n")
         log = stack.enter_context(open(site.folder / "watchers.log", "wb"))
         for number in range(WATCHERS_MAX):
@@ -30,7 +33,7 @@ def watchers_leave_room_for_commands_and_sync(site):
             stack.callback(watch.kill)
         wait_ran("one\n")
         save(node / "conf", "two\n")
-        node.etcfs("rollout", "--wait", "--timeout", f"{int(scaled(SECONDS))}s", "/conf", seconds=2 * SECONDS)
+        wait_rollout("/conf")
         wait_ran("two\n")
 
         said = node.etcfs("watch", "--exec", "true", "/conf", status=1)
@@ -38,9 +41,10 @@ def watchers_leave_room_for_commands_and_sync(site):
         machine.sh("mkdir app; echo one >app/main")
         machine.sync("add --yes /etc/app")
         machine.serve()
-        machine.settle()
+        until(lambda: "sync_serves" in machine.log.read_text(), SECONDS, "the sync service runs")
         save(node / "app/main", "two\n")
-        machine.wait_for("app/main", "two\n")
+        wait_rollout("/app")
+        expect(machine.text("app/main") == "two\n", "the change has been synced")
         wait_finding(node, "sync_stopped", "n1")
 
 
