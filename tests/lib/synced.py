@@ -13,7 +13,7 @@ import uuid
 from pathlib import Path
 
 from lib.cluster import SteadyCluster
-from lib.harness import BUILDDIR, DROP_MOUNTS, children, expect, scaled, sh, spawn, until
+from lib.harness import BUILDDIR, DROP_MOUNTS, children, expect, of_threads, scaled, sh, spawn, until
 
 ARRIVAL_SECONDS = 20
 ENTER = f"""mount --all --fstab "$0/fstab" || exit
@@ -99,6 +99,18 @@ class Machine:
     def workers(self):
         """The service has a process for each path."""
         return children(self.server.pid) if self.server.poll() is None else []
+
+    @contextlib.contextmanager
+    def stopped(self):
+        """Stops the workers meanwhile, so that one round sees all changes of the block, however slow the machine is."""
+        workers = self.workers()
+        for worker in workers:
+            os.kill(worker, signal.SIGSTOP)
+        until(lambda: all("\nState:\tT" in text for worker in workers for (text,) in of_threads(worker, "status")), 10,
+              "the workers have stopped")
+        yield self
+        for worker in workers:
+            os.kill(worker, signal.SIGCONT)
 
     def reboot(self):
         """Ends the service, and gives the machine another boot id."""

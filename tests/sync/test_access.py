@@ -111,7 +111,8 @@ def a_revoked_key_does_not_return(site):
         a.sh("cd ssh/keys; rm bert; echo new >anna")
         b.wait_for("ssh/keys/bert", None)
         b.wait_for("ssh/keys/anna", "new\n")
-        b.settle(KEYS).sh("rsync -a --exclude anna $ROOT/backup/ ssh/keys")
+        with b.settle(KEYS).stopped():  # Only the directory's time shows the restore, and rsync sets that last.
+            b.sh("rsync -a --exclude anna $ROOT/backup/ ssh/keys")
         b.wait_for("ssh/keys/bert", None)
         b.settle(KEYS).sh("cp -p $ROOT/backup/anna ssh/keys")
         expect("earlier version" in b.settle(KEYS).holds()[f"{KEYS}/anna"] and _kept(b) == {"bert"}, b.paths())

@@ -5,8 +5,6 @@ so that no case depends on how quickly the service is scheduled."""
 
 import contextlib
 import json
-import os
-import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -28,18 +26,6 @@ def _editing(machine, uid, script, prefix=""):
     with machine.begin(inner, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         expect(process.stdout.readline() == "\n", "the edit was made")
         yield
-
-
-@contextlib.contextmanager
-def _stopped(machine):
-    workers = machine.workers()
-    for worker in workers:
-        os.kill(int(worker), signal.SIGSTOP)
-    until(lambda: all("\nState:\tT" in path.read_text() for worker in workers
-                      for path in Path(f"/proc/{worker}/task").glob("*/status")), 10, "the workers have stopped")
-    yield
-    for worker in workers:
-        os.kill(int(worker), signal.SIGCONT)
 
 
 def _login(site, key, text):
@@ -64,12 +50,12 @@ def the_log_names_one_person_or_nobody(site):
                 a.settle()
         for second in ("main", "other"):
             with contextlib.ExitStack() as editors:
-                with _stopped(a):
+                with a.stopped():
                     editors.enter_context(_editing(a, ANNA, "echo first >>app/main"))
                     editors.enter_context(_editing(a, BERT, f"echo second >>app/{second}"))
                 expect(not _login(site, f"/app/{second}", "second\n"), "two people have made this revision")
                 a.settle()
-        with _stopped(a):
+        with a.stopped():
             a.sh(logged_in(ANNA, "echo gone >app/main"))
         expect(not _login(site, "/app/main", "gone\n"), "the process had exited")
 
@@ -146,7 +132,7 @@ def an_overflow_of_the_queue_leaves_no_author(site):
         raise Skip("the queue is too long")
     with site.syncing(1, APP) as (a,), contextlib.ExitStack() as editors:
         _ready(a)
-        with _stopped(a):
+        with a.stopped():
             editors.enter_context(_editing(a, ANNA, "echo first >app/main"))
             a.sh(f"cd app; seq -f %g~ {count} | xargs touch")
             editors.enter_context(_editing(a, BERT, "echo second >>app/main"))
