@@ -71,10 +71,10 @@ repair_drop_ins() {
 	command='ExecStartPre=[^\n]* service starting ([^\n]*)\n'
 	order='Wants=etcfs-starting@\1.service\nAfter=etcfs-starting@\1.service\n'
 	grep -ls '^ExecStartPre=.* service starting ' /etc/systemd/system/*.d/etcfs-service-*.conf |
-		while read -r file; do
+		while read -r drop_in; do
 			sed -i -z -E --follow-symlinks -e "s/\\n\\[Service]\\n$command\$/$order/" \
-				-e "s/$command/[Unit]\\n${order}[Service]\\n/" "$file" ||
-				echo "etcfs: $file is unsafe. To replace it, run 'etcfs service add' again."
+				-e "s/$command/[Unit]\\n${order}[Service]\\n/" "$drop_in" ||
+				echo "etcfs: $drop_in is unsafe. To replace it, run 'etcfs service add' again."
 		done
 }
 

@@ -14,7 +14,8 @@ from lib.runner import run
 
 TOP = Path(__file__).resolve().parents[2]
 # For work on the sources with Git.
-NOT_RELEASED = {".ci/run", ".github/workflows/check.yml", ".github/workflows/release.yml", ".gitignore"}
+NOT_RELEASED = {".ci/on-other-host", ".ci/run", ".github/workflows/check.yml", ".github/workflows/release.yml",
+                ".gitignore"}
 # Packages that every build root of Debian has, or debhelper brings.
 OF_DEBHELPER = {"autoconf", "automake", "gcc", "libc6-dev", "make"}
 # Debian packages that the rpm requires under another name. None: it needs no entry, or it is used only on Debian.
@@ -29,8 +30,8 @@ class Place(tempfile.TemporaryDirectory):
 
 def the_tarball_is_complete(_):
     """automake puts $(DISTFILES) into it. A folder in the list stands for its files."""
-    listed = sh(f"{MAKE} -s --eval='list: ; @printf \"%s\\n\" $(DISTFILES)' list").split()
-    released = {os.path.normpath(name.removeprefix(f"{TOP}/").removeprefix("../")) for name in listed}
+    top, *listed = sh(f"{MAKE} -s --eval='list: ; @printf \"%s\\n\" $(srcdir) $(DISTFILES)' list").split()
+    released = {os.path.normpath(name.removeprefix(f"{top}/")) for name in listed}
     wanted = {link for link in re.findall(r"\]\(([^):#]+)", (TOP / "README.md").read_text())}
     if (TOP / ".git").exists():
         wanted |= set(sh(f"git -C {TOP} -c safe.directory='*' ls-files").split()) - NOT_RELEASED
