@@ -52,9 +52,14 @@ def regular(tree):
     return sorted(name for name, file in tree.items() if stat.S_ISREG(file.mode))
 
 
-def marks(tree, names=None):
+def copies(tree, names=None):
+    """How often the files contain each marked line."""
     texts = (tree[name].text for name in regular(tree) if names is None or name in names)
-    return set(re.findall(r"m\d+x", "".join(texts)))
+    return collections.Counter(re.findall(r"m\d+x", "".join(texts)))
+
+
+def marks(tree, names=None):
+    return set(copies(tree, names))
 
 
 def changed(one, other):
@@ -351,7 +356,8 @@ class History:
             self.require("an edit that nobody has touched since is not refused", status == 0)
         if status != 0:
             return
-        typed_again = set().union(*(marks(each.after, [name]) - marks(each.before, [name])
+        # A copy of the line that a later edit has added is that edit's line, and has to stay.
+        typed_again = set().union(*(copies(each.after, [name]) - copies(each.before, [name])
                                     for each in later for name in regular(each.after)))
         left = (marks(step.after) - marks(step.before) - typed_again) & marks(self.tree, files)
         self.require("after status 0, the edit's lines are gone from its files", not left, left)
