@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/tcp.h"
+#include "mountd/config/doubts.pb-c.h"
 
 enum {
 	LATE_PORTS_MAX = 1 + CONFIG_CLIENT_URLS_MAX + CONFIG_METRICS_URLS_MAX + CONFIG_OBSERVER_URLS_MAX,
@@ -268,19 +269,31 @@ static const char *late_ports_path(const char *data_directory, struct arena *are
 void late_ports_record(const struct late_ports *ports, const char *data_directory)
 {
 	AUTO_ARENA struct arena arena = {0};
-	const char *path = late_ports_path(data_directory, &arena), *hosts = "";
-	for (size_t at = 0; at < ports->count; at++)
-		hosts = arena_format(&arena, "%s%s\n", hosts, ports->all[at].url.host);
-	if (ports->count == 0 || file_replace(path, bytes_of_string(hosts), LATE_FILE_MODE) != ERR_OK)
+	Config__LateHosts list = CONFIG__LATE_HOSTS__INIT;
+	list.hosts = arena_zero(&arena, ports->count, sizeof *list.hosts);
+	for (; list.n_hosts < ports->count; list.n_hosts++)
+		list.hosts[list.n_hosts] = arena_format(&arena, "%s", ports->all[list.n_hosts].url.host);
+	uint8_t *packed = arena_take(&arena, config__late_hosts__get_packed_size(&list));
+	const char *path = late_ports_path(data_directory, &arena);
+	if (ports->count == 0 ||
+	    file_replace(path, bytes_of(packed, config__late_hosts__pack(&list, packed)), LATE_FILE_MODE) != ERR_OK)
 		unlink(path);
 }
 
 bool late_ports_were_missing(const char *data_directory, const char *host)
 {
 	AUTO_ARENA struct arena arena = {0};
-	char hosts[LATE_FILE_BYTES_MAX] = "\n";
-	file_peek(late_ports_path(data_directory, &arena), hosts + 1, sizeof hosts - 1);
-	return strstr(hosts, arena_format(&arena, "\n%s\n", host)) != NULL;
+	struct bytes packed;
+	if (file_read(late_ports_path(data_directory, &arena), LATE_FILE_BYTES_MAX, &arena, &packed) != ERR_OK)
+		return false;
+	Config__LateHosts *list = config__late_hosts__unpack(NULL, packed.size, packed.data);
+	if (list == NULL)
+		return false;
+	bool is_listed = false;
+	for (size_t at = 0; at < list->n_hosts; at++)
+		is_listed |= strcmp(list->hosts[at], host) == 0;
+	config__late_hosts__free_unpacked(list, NULL);
+	return is_listed;
 }
 
 const char *late_ports_explain_peers(const struct late_ports *ports, struct arena *arena)
