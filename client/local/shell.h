@@ -18,7 +18,7 @@ struct shell_job {
 	size_t preview_count;
 	/* Somebody waits for it: it prints on standard error, and has no time limit. Otherwise its output is kept. */
 	bool is_attended;
-	/* If the machine runs systemd, the command gets the directory and the environment of a unit, not the caller's. */
+	/* Under systemd, the command gets the directory and the environment of a unit, not the caller's. */
 	bool is_like_unit;
 };
 

@@ -166,7 +166,7 @@ struct cause refusal_of_cluster_file(const struct policy *policy, struct name *n
 void refusal_decide(const struct policy *policy, struct name *name)
 {
 	memcpy(name->decision.refusals, name->facts.refusals, sizeof name->decision.refusals);
-	/* If the content is the same here, as after an import, a push discards nothing, and also publishes the owner. */
+	/* If the content is the same here, as after an import, a push discards nothing and publishes the owner. */
 	if (name->decision.refusals[SIDE_CLUSTER].code == CAUSE_KEY_NOT_ROOTS && name_exists(name, SIDE_LOCAL) &&
 	    version_has_content_of(&name->at[SIDE_LOCAL], &name->at[SIDE_CLUSTER]))
 		name->decision.refusals[SIDE_CLUSTER].text =
