@@ -13,6 +13,13 @@ static bool convert(struct fixture *f)
 	return done;
 }
 
+/* The number of commands depends on the size of a step, which is tiny in the build of tests/limits. */
+static void convert_all(struct fixture *f)
+{
+	for (int commands = 1; !convert(f); commands++)
+		assert_true(commands < 10000);
+}
+
 static void mount_ops(struct fixture *f, const struct kv_op *ops, size_t count)
 {
 	struct kv_result *result =
@@ -84,14 +91,14 @@ static void folders_and_large_values_are_found(void **state)
 	write_old(f);
 	int64_t revision = fixture_revision(f);
 	fixture_raise(f, KV_CLUSTER_FOLDERS);
-	assert_true(convert(f));
+	convert_all(f);
 	check_converted(f, revision);
 	fixture_reopen(f);
 	check_converted(f, revision);
 	assert_int_equal(keys_at(f, 2), 1); /* the past stays */
 	assert_int_equal(keys_at(f, revision), 1);
 	assert_int_equal(keys_at(f, revision + 1), 0);
-	assert_true(convert(f)); /* once too often */
+	convert_all(f); /* once too often */
 }
 
 static void a_compacted_history_makes_no_difference(void **state)
@@ -101,7 +108,7 @@ static void a_compacted_history_makes_no_difference(void **state)
 	int64_t revision = fixture_revision(f);
 	assert_int_equal(fixture_compact(f, revision), ERR_OK);
 	fixture_raise(f, KV_CLUSTER_FOLDERS);
-	assert_true(convert(f));
+	convert_all(f);
 	check_converted(f, revision);
 }
 
@@ -120,7 +127,7 @@ static void write_doubtful(struct fixture *f)
 static void check_doubtful(struct fixture *f)
 {
 	fixture_raise(f, KV_CLUSTER_KEPT);
-	assert_true(convert(f));
+	convert_all(f);
 	assert_true(is_key(f, "/web/"));
 	assert_true(is_key(f, "/chmod/"));
 	assert_true(is_key(f, "/put/"));
@@ -160,7 +167,7 @@ static void many_records_take_many_commands(void **state)
 	assert_false(is_key(f, "/0000/"));
 	assert_true(is_key(f, "/4999/"));
 	fixture_reopen(f);
-	assert_true(convert(f));
+	convert_all(f);
 	assert_false(is_key(f, "/4999/"));
 }
 
@@ -193,7 +200,7 @@ static void linked_keys_keep_their_value(void **state)
 	assert_int_equal(fixture_op(f, (struct kv_op)LINK("/e", "/f")), ERR_OK);
 	assert_int_equal(fixture_op(f, (struct kv_op)LINK("/f", "/g")), ERR_OK);
 	assert_int_equal(fixture_delete(f, "/f"), ERR_OK);
-	assert_true(convert(f));
+	convert_all(f);
 	assert_int_equal(fixture_op(f, (struct kv_op)LINK("/b", "/c")), ERR_OK);
 	assert_int_equal(fixture_delete(f, "/b"), ERR_OK);
 	sweep_all(f);
@@ -220,7 +227,7 @@ static void directories_that_change_meanwhile_become_folders(void **state)
 	mount_op(f, (struct kv_op)PUT(.key = B("/changed/"), .attr = B("other"), .keep_value = true));
 	mount_op(f, (struct kv_op)PUT(.key = B("/left/"), .attr = B("other"), .keep_value = true));
 	mount_op(f, (struct kv_op)MOVE("/z/", "/moved/"));
-	assert_true(convert(f));
+	convert_all(f);
 	assert_false(is_key(f, "/changed/"));
 	assert_false(is_key(f, "/left/"));
 	assert_false(is_key(f, "/moved/"));
@@ -251,7 +258,7 @@ static void a_member_that_cannot_read_a_row_differs_from_the_others(void **state
 	fixture_stop(&other);
 	fixture_break_row(arena_format(&f->arena, "%s/db-1", other.directory), "/b");
 	fixture_start(&other);
-	assert_true(convert(f));
+	convert_all(f);
 	assert_true(convert(&other));
 	assert_int_not_equal(checksum(f), checksum(&other));
 	fixture_close(&other);
