@@ -307,14 +307,16 @@ static bool trial_is_pulled(const struct policy *policy, const struct trial *tri
 }
 
 /* A check that fails in the same way on the installed files has not judged the change. It may be unable to see the new
- * files, or need a service that has failed. Access files have their own rules, which never install such a version. */
+ * files, or need a service that has failed. Access files have their own rules, which never install such a version.
+ * After a local edit, the comparison proves nothing, because the check may have rejected both versions. */
 static enum err trial_is_unjudged(const struct policy *policy, const struct checker *checker, const struct trial *trial,
                                   const struct shell_result *with, bool *ret_is_unjudged, struct problem *problem)
 {
 	struct shell_result without;
 	*ret_is_unjudged = false;
 	FOR_EACH_NAME(name, policy->names)
-		if (name_controls_access(name))
+		if (name_controls_access(name) ||
+		    (!name_is_base(name, SIDE_LOCAL) && name->saved.mark != CAUSE_GENERATED))
 			return ERR_OK;
 	if (trial->step != STEP_APPLY || with->timed_out)
 		return ERR_OK;

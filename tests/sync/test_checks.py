@@ -198,6 +198,10 @@ def a_pull_overrides_only_a_check_that_has_not_judged_the_change(site):
         a.wait_held("/etc/app/main", "exited with status 3")
         a.sync("pull --yes /etc/app", status=1)
         expect(a.text("app/main") == "good\n" and "pull" not in a.holds()["/etc/app/main"], "a judged change stays out")
+        a.sh("echo bad >app/main; echo edited >app/other")
+        save(site[1] / "app/new", "new")
+        a.sync("pull --yes /etc/app", status=1)
+        expect(a.text("app/new") is None, "a local edit that fails in the same way does not excuse the change")
 
 
 if __name__ == "__main__":
