@@ -11,7 +11,7 @@
 #include "store/store.h"
 #include "store/txn/session.h"
 
-enum { OBSERVERS_MAX = 16 }; /* a member with every option has nine */
+enum { OBSERVERS_MAX = 16 };  /* a member with every option has nine */
 #define STORE_REFILL "refill" /* the directory of a database that store/mirror.c is filling */
 
 struct store {
