@@ -189,7 +189,7 @@ DIFFERENCES.update(
             (0, 1, 2), (".type", TEXT, JSON), (".text", '{"health":"true"}', ABSENT),
             (".message", ABSENT, {"health": "true", "reason": ""}))),
         *of(VERSION, ("4.message.etcdserver", "3.4.23", "3.6.11"), ("4.message.etcdcluster", "3.4.0", "3.6.0"),
-            ("4.message.storage", ABSENT, "3.6.0"), ("4.message.etcfs", ABSENT, "0.7.0"))],
+            ("4.message.storage", ABSENT, "3.6.0"), ("4.message.etcfs", ABSENT, "0.8.0"))],
     what_is_no_json=of(
         NULL, ("3.message.message", "etcdserver: key is not provided", "not understood"),
         ("3.message.error", "etcdserver: key is not provided", "not understood")),
