@@ -3,6 +3,7 @@
 
 import os
 import struct
+import threading
 
 from calls import facts, folder, folders, make, opened, read, rename, said
 from lib.dirstream import Stream
@@ -108,6 +109,20 @@ def new_files_are_listed_while_they_are_open():
     yield len(os.listdir())
     for fd in fds:
         os.close(fd)
+
+
+@of("readdir(3)")
+def new_files_are_listed_while_they_are_being_closed():
+    fds = [os.open(f"{number}", os.O_CREAT | os.O_WRONLY) for number in range(400)]
+    for fd in fds:
+        os.write(fd, b"text")
+    closers = [threading.Thread(target=lambda part=part: [os.close(fd) for fd in fds[part::4]]) for part in range(4)]
+    for closer in closers:
+        closer.start()
+    counts = {len(os.listdir())}
+    while any(closer.is_alive() for closer in closers):
+        counts.add(len(os.listdir()))
+    yield sorted(counts)
 
 
 @of("readdir(3)")
