@@ -50,7 +50,8 @@ static const char *refusal_remedy(const struct refusal *refusal)
 	 * on web servers, so it never names an administrator's certificate, which is root on every machine. */
 	if (refusal->caller->kind == CALLER_STRANGER)
 		return refusal->caller->is_certified
-		           ? "give the certificate's user an etcd role for these keys, or " BY_PERMISSIONS
+		           ? "enable etcd's authentication with a role for these keys (see docs/permissions.md), "
+		             "or " BY_PERMISSIONS
 		           : "use a client on this machine, or " BY_CERTIFICATE;
 	return refusal->caller->is_certified ? "use sudo, or " BY_PERMISSIONS : "use sudo, or " BY_CERTIFICATE;
 }

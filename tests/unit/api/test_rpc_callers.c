@@ -303,8 +303,9 @@ static void only_root_calls_what_is_for_operators(void **state)
 	Etcdserverpb__PutRequest put = put_of("/private/new");
 	assert_refused(
 	    KV "Put", &put, RPC_PERMISSION_DENIED,
-	    "etcdserver: permission denied: a client on another machine may not write /private/new: give the "
-	    "certificate's user an etcd role for these keys, or change the permissions on the mount");
+	    "etcdserver: permission denied: a client on another machine may not write /private/new: enable etcd's "
+	    "authentication with a role for these keys (see docs/permissions.md), or change the permissions on the "
+	    "mount");
 }
 
 /* Otherwise everybody could keep a leader that is gone, whose key is in a closed directory. */
