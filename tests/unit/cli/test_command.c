@@ -251,7 +251,7 @@ static void the_help_leads_to_each_command_that_is_not_hidden(void **state)
 		const struct command *row = command_list[at];
 		char column[64];
 		top = command_is_below(row, NULL) ? row : top;
-		snprintf(column, sizeof column, row == top ? " %-9s %s" : "  %-16s  %s", row->name, row->summary);
+		snprintf(column, sizeof column, row == top ? " %-9s %s" : "  %-17s  %s", row->name, row->summary);
 		assert_int_equal(strstr(help_of(row == top ? NULL : top), column) != NULL, row->group != NULL);
 		if (row->group != NULL)
 			assert_string_equal(row->group, top->group);
