@@ -24,7 +24,7 @@ void cluster_pause(void)
 
 void cluster_init(struct cluster *cluster, size_t count)
 {
-	*cluster = (struct cluster){.count = count, .election_timeout_ms = 500};
+	*cluster = (struct cluster){.count = count};
 	log_level_set(getenv("VERBOSE") != NULL ? LOG_DEBUG_LEVEL : LOG_ERROR_LEVEL);
 	snprintf(cluster->directory, sizeof cluster->directory, "/tmp/etcfs-replica-XXXXXX");
 	assert_non_null(mkdtemp(cluster->directory));
@@ -50,7 +50,7 @@ struct replica_options cluster_options(struct cluster *cluster, size_t node)
 	    .join_url = cluster->joins && node != 0 ? cluster->urls[0] : NULL,
 	    .cluster_token = "test",
 	    .heartbeat_interval_ms = 50,
-	    .election_timeout_ms = cluster->election_timeout_ms,
+	    .election_timeout_ms = cluster->election_timeout_ms ?: 500,
 	    .value_bytes_max = 1 << 20,
 	    .memory_bytes = 16 << 20,
 	    .snapshot_catchup_entries = cluster->catchup_entries,

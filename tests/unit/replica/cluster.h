@@ -10,7 +10,7 @@ struct cluster {
 	char directory[64];
 	size_t count;
 	uint64_t catchup_entries;
-	uint32_t election_timeout_ms;
+	uint32_t election_timeout_ms; /* 0: the default */
 	char names[CLUSTER_MAX][32], urls[CLUSTER_MAX][64];
 	struct replica_peer peers[CLUSTER_MAX];
 	struct replica *nodes[CLUSTER_MAX]; /* NULL: not running */
