@@ -9,6 +9,7 @@ import select
 import shlex
 import socket
 import tempfile
+import urllib.error
 
 from lib.cluster import Cluster
 from lib.faults import wait_ended, wait_finding
@@ -53,6 +54,14 @@ def _expect_warning(node, text):
 
 def _connects(host, port):
     return errno_of(lambda: socket.create_connection((host, port)).close()) == 0
+
+
+def _is_healthy(url):
+    """The answer is an error until the node has published its client URLs, shortly after its start."""
+    try:
+        return "true" in fetch(f"{url}/health")
+    except urllib.error.HTTPError:
+        return False
 
 
 class Trio(Cluster):
@@ -118,7 +127,7 @@ def each_port_opens_when_its_own_address_or_name_appears(cluster):
     _expect_warning(node, "--listen-client-urls: cannot resolve late.test")
     _expect_warning(node, f"--listen-metrics-urls: {LATE_IPV6} is not an address of this machine")
     _expect_warning(node, f"--listen-observer-urls: {LATE} is not an address of this machine")
-    expect("true" in fetch(f"{node.client_url}/health"), "the other client URL works meanwhile")
+    until(lambda: _is_healthy(node.client_url), SECONDS, "the other client URL works meanwhile")
     cluster.add_profile("web", "/")
     cluster.add_observer("web")
     with _addresses(LATE, LATE_IPV6):
