@@ -121,7 +121,7 @@ const struct option_row option_rows[OPTION_COUNT] = {
         "Keep a plain local copy of the files.\n"
         "The copy is for programs that need the mount's files while the daemon is not running; see\n"
         "--show-copy. DIR/files always holds one complete revision, whose number is in DIR/revision. DIR\n"
-        "is created if it is missing, and is accessible only to root. See docs/software.md."),
+        "is created if it is missing, and is accessible only to root. See docs/files.md."),
 
     ROW(RESTORE, "restore", "FILE|URL", NULL, CLUSTER,
         "Create a new cluster from a backup.\n"

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The recipes for other programs, from docs/software.md. Each is pasted from its page. Then another machine changes a
-file, and the program must follow. The page only names the way for sudo, SSH keys and cron through the local copy, so
-those commands are here.
+file, and the program must follow. docs/files.md only names the way for sudo, SSH keys and cron through the local copy,
+so those commands are here.
 
 The cases need a cluster of site[1] and site[2], with the files that Debian's packages of these programs have. They run
 on small machines (test_recipes.py), and with systemd and the package (test_packages_long.py).

@@ -15,9 +15,9 @@ from manual import TOP, Page, all_pages, expect_all_run, follow, paste
 UPGRADE, SECURITY, CERTIFICATES, CLIENTS, PERMISSIONS, MONITORING, CONTROL, BACKUP = PAGES = [Page(name) for name in (
     "docs/upgrade.md", "docs/security.md", "docs/certificates.md", "docs/etcd.md", "docs/permissions.md",
     "docs/monitoring.md", "docs/internals/control-socket.md", "docs/internals/backup-format.md")]
-INSTALL, CLUSTER, HISTORY, INOTIFY, SOFTWARE, HEALTH, OBSERVERS, OBSERVERS_REFERENCE = MANUAL = [
+INSTALL, CLUSTER, HISTORY, INOTIFY, FILES, HEALTH, OBSERVERS, OBSERVERS_REFERENCE = MANUAL = [
     Page(f"docs/{name}.md") for name in (
-        "install", "cluster", "history", "inotify", "software", "health", "observers", "observers-reference")]
+        "install", "cluster", "history", "inotify", "files", "health", "observers", "observers-reference")]
 ARCHITECTURE = Page("docs/internals/architecture.md")
 SECRET, PATIENCE = "a secret", 1200
 
@@ -236,7 +236,7 @@ def by_hand(machine, item, preparations=()):
 
 
 def a_node_keeps_a_copy(site):
-    options, *rest = SOFTWARE.take("The local copy")
+    options, *rest = FILES.take("The local copy")
     expect(not rest, "the page has one command there")
     with by_hand(site[1], options):
         wait_for(site[1], "cat /var/lib/etcfs-copy/files/motd", "good")
@@ -332,6 +332,7 @@ def every_command_was_run(_):
         "systemctl enable --now etcfs-notify": "needs systemd: test_notify_unit_long.py",
         "#!/bin/sh\nmail": "needs systemd: test_notify_unit_long.py",
         "[Service]\nEnvironment='COMMAND": "needs systemd: test_notify_unit_long.py",
+        "  [Service]\n  RestrictSUIDSGID": "needs systemd: test_packages_long.py",
         "rule_files:": "a file for Prometheus: tests/clients/test_prometheus_long.py",
         "journalctl": "needs systemd: test_packages_long.py"})
 

@@ -316,7 +316,7 @@ def the_audit_log_is_rotated_or_searched_as_the_docs_say(site):
 
 
 def the_drop_in_of_the_docs_copies_set_id_bits(site):
-    machine, (drop_in,) = site.machines[1], Page("docs/software.md").take("The directory")
+    machine, (drop_in,) = site.machines[1], Page("docs/files.md").take("The directory")
     (machine / "etc/systemd/system/etcfsd.service.d").mkdir()
     (machine / "etc/systemd/system/etcfsd.service.d/override.conf").write_text(f"{drop_in.text}\n")
     machine.run("systemctl daemon-reload && systemctl restart etcfsd && install -g anna -m 2755 /dev/null /etc.d/bits")

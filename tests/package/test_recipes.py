@@ -61,9 +61,7 @@ for earlier, case in itertools.pairwise(CASES):
 
 @after(*recipes.CASES)
 def every_block_was_run(_):
-    expect_all_run([recipes.SOFTWARE], {
-        "etcfsd --copy-to": "test_manual_long.py",
-        "  [Service]": "needs systemd: test_packages_long.py"})
+    expect_all_run([recipes.SOFTWARE], {})
 
 
 def _boot_now():
