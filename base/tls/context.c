@@ -139,7 +139,7 @@ static enum err context_check_uses(const struct tls_context *context, struct pro
 	if (options->for_feed)
 		return problem_set(problem,
 		                   "%s: not an observer, relay or member certificate; create one with 'etcfs cert "
-		                   "observer PROFILE', or see docs/security.md to use another CA",
+		                   "observer PROFILE', or see docs/certificates.md to use another CA",
 		                   options->cert_file);
 	if (observer_is_meant(certificate))
 		return problem_set(

@@ -56,8 +56,8 @@ static const char *files_expiring(const struct chain_expiry *expiry, struct aren
 static const char *files_remedy(const struct chain_expiry *expiry)
 {
 	return expiry->ca == NULL ? "replace the file and its key"
-	                          : "switch to a new CA as described in docs/security.md; renewing certificates with "
-	                            "this CA will not help";
+	                          : "switch to a new CA as described in docs/certificates.md; renewing "
+	                            "certificates with this CA will not help";
 }
 
 static void files_warn(struct tls_files *files)

@@ -164,7 +164,7 @@ static void cert_tell_short(int64_t expiry_s)
 {
 	if (expiry_s < clock_wall_ns() / (int64_t)CLOCK_NS_PER_S + (int64_t)(CERT_NODE_DAYS - 1) * CERT_DAY_S)
 		terminal_print("\nThe CA itself expires on that day. For a longer validity, switch to a new CA (see "
-		               "docs/security.md).");
+		               "docs/certificates.md).");
 }
 
 enum err cert_node_issue(struct cert_node *node, struct arena *arena, struct problem *ret_problem)

@@ -60,7 +60,7 @@ static enum cli_exit cert_report_ca(const struct issued *ca, enum cli_exit statu
 {
 	return command_fail(status,
 	                    "the CA %s expires on %s, and no certificate can outlive it; switch to a new CA as "
-	                    "described in docs/security.md",
+	                    "described in docs/certificates.md",
 	                    ca->file, cert_day(ca->expiry_s, arena));
 }
 

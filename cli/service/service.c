@@ -308,6 +308,7 @@ const struct command cmd_service_add = {
             "The service reads whatever is saved, so a typo prevents its next start. Use this command for\n"
             "files that other users or etcd clients write. Otherwise, give the service a checked copy:\n"
             "etcfs sync add /etc/sites --check 'nginx -t' --reload nginx, and edit in /etc.d/sites.\n"
+            "A program that watches its files itself needs neither, but must start after etcfsd.\n"
             "\n"
             "If --check fails, the reload is skipped, and etcfs rollout shows why. The check runs as root.\n"
             "etcfs edit, apply, import, together, restore and undo also run it before they save anything.\n"

@@ -329,9 +329,10 @@ const struct command cmd_sync_pull = {
     .repeats_up_to = COMMAND_FILES_MAX,
     .options = {OPT_TIMEOUT, OPT_ALL_SYNCED, OPT_USERS, OPT_YES},
     .run = command_sync_pull,
-    .help = "Makes this machine match the cluster at and below FILE, including deletions. It cannot bypass a\n"
-            "failed check. The old files are saved in /etc/etcfs-sync/.kept. With --users, name the accounts\n"
-            "(default: all). Be careful: this can remove the machine's last administrator.\n"
+    .help = "Makes this machine match the cluster at and below FILE, including deletions. It bypasses a\n"
+            "failed check only if the installed files fail it in the same way, and have no local edits. The\n"
+            "old files are saved in /etc/etcfs-sync/.kept. With --users, name the accounts (default: all).\n"
+            "Be careful: this can remove the machine's last administrator.\n"
             "\n"
             "Examples\n"
             "  etcfs sync pull /etc/nginx\n"

@@ -13,7 +13,7 @@ const struct finding_row finding_rows[FINDING_KINDS] = {
     [FINDING_OBSERVER_TROUBLE] = {"observer_trouble", NULL},
     [FINDING_ALARM] = {"alarm", "fix the cause of the alarm, then run 'etcdctl alarm disarm'"},
     [FINDING_VOTER_DOWN] = {"voter_down", "start etcfsd on that machine, or check that its peer port is reachable; if "
-                                          "the machine is dead, replace it (see docs/cluster.md)"},
+                                          "the machine is dead, replace it (see docs/recovery.md)"},
     [FINDING_QUORUM_AT_RISK] = {"quorum_at_risk", "bring the missing voters back before you stop another voter"},
     [FINDING_FEW_VOTERS] = {"few_voters", "add members, or promote demoted ones, until there are three voters"},
     [FINDING_MEMBER_DOWN] = {"member_down", "start etcfsd on that machine, or check that its peer port is reachable; "
@@ -31,7 +31,7 @@ const struct finding_row finding_rows[FINDING_KINDS] = {
     [FINDING_CRL_MISSING] = {"crl_missing",
                              "run 'etcfs cert revoke --publish' on the machine that has the CA, or copy the CA's "
                              "current list to every member and relay; nodes that run 0.3.0 or older need a copy, and "
-                             "cannot confirm it until you upgrade them (see docs/security.md)"},
+                             "cannot confirm it until you upgrade them (see docs/certificates.md)"},
     [FINDING_CRL_UNPUBLISHED] = {"crl_unpublished", "run 'etcfs cert revoke --publish' on the machine that has the CA"},
     [FINDING_RELOAD_FAILED] = {"reload_failed",
                                FINDING_ASK_ROLLOUT
