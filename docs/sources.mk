@@ -37,7 +37,6 @@ EXTRA_DIST += \
 	docs/picture.svg \
 	docs/recipes.md \
 	docs/recovery.md \
-	docs/rollout-reference.md \
 	docs/rollout.md \
 	docs/security.md \
 	docs/software.md \
