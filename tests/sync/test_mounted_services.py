@@ -132,9 +132,9 @@ def after_a_second_typo_the_advice_restores_the_last_good_files(site):
 
 def add_names_a_dropped_path_and_tries_the_check_as_a_unit_would(site):
     with _machine(site) as a:
-        a.sh("mkdir -p /run/systemd/system; ln -s /bin/true check; etcfs service add app")
-        said = a.sh("etcfs service add app /other --check ./check")
-        expect("/app is no longer watched" in said and "./check: not found" in said, said)
+        a.sh("mkdir -p /run/systemd/system; ln -s /bin/true app-check; etcfs service add app")
+        said = a.sh("etcfs service add app /other --check ./app-check")
+        expect("/app is no longer watched" in said and "./app-check: not found" in said, said)
 
 
 def _old_drop_in(machine):
