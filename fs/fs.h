@@ -11,7 +11,8 @@
 struct fs;
 
 /* Call this first in main(). True: this process is the helper that replays changes as real system calls. It has done
- * its work, and *ret_status is its exit status. fs_start() starts the helper by running this program again. */
+ * its work, and *ret_status is its exit status. fs_start() starts the helper by running this program again. It starts
+ * the process that mounts in the same way, in which this function does not return. */
 bool fs_helper_main(int argc, char **argv, int *ret_status);
 
 /* For a daemon that should fail before it touches anything else: removes a stale mount of ours, and checks the mount

@@ -36,7 +36,7 @@
 #include "fs/node/listing.h"
 #include "store/kv.h"
 
-enum { NODE_ID_ROOT = 1, NODE_ID_KEYS = 64 };
+enum { NODE_ID_ROOT = 1, NODE_ID_KEYS = 64, NODE_ID_TOP = 65 /* only the kernel uses it: fs/mount/outer.h */ };
 
 #define NODE_KEYS_NAME "keys" /* in .etcfs/ */
 

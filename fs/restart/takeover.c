@@ -36,7 +36,7 @@ static void terms_save(struct fs *fs, uint8_t format, struct buffer *buffer)
 {
 	struct replica_place place = replica_place(fs->replica);
 	buffer_put_sized(buffer, bytes_of_string(TAKEOVER_MAGIC));
-	buffer_put_u8(buffer, format);
+	buffer_put_u8(buffer, fs->has_outer ? format | TAKEOVER_HAS_OUTER : format);
 	AUTO_FREE char *mount_point = mountpoint_absolute(fs->options.mount_point);
 	buffer_put_sized(buffer, bytes_of_string(mount_point));
 	buffer_put_u64(buffer, place.cluster_id);
@@ -51,8 +51,11 @@ static void terms_save(struct fs *fs, uint8_t format, struct buffer *buffer)
 static struct takeover_problem terms_compare(struct fs *fs, uint8_t format, struct cursor *cursor)
 {
 	struct replica_place place = replica_place(fs->replica);
-	if (!bytes_equal(cursor_sized(cursor), bytes_of_string(TAKEOVER_MAGIC)) || cursor_u8(cursor) != format)
+	bool is_ours = bytes_equal(cursor_sized(cursor), bytes_of_string(TAKEOVER_MAGIC));
+	uint8_t found = cursor_u8(cursor);
+	if (!is_ours || (found & ~TAKEOVER_HAS_OUTER) != format)
 		return (struct takeover_problem){.reason = "it was left by a different version"};
+	fs->has_outer = found & TAKEOVER_HAS_OUTER;
 	cursor_sized(cursor);                     /* the mount point: takeover_is_of() compares it */
 	uint64_t cluster_id = cursor_u64(cursor); /* 0 in the ledger of a new observer, which learns it later */
 	if (cursor_u64(cursor) != place.member_id || (cluster_id != 0 && cluster_id != place.cluster_id))
@@ -182,7 +185,7 @@ static struct crash *state_read_crash(const struct fs_takeover *takeover)
 	struct bytes state = state_map(takeover);
 	struct cursor cursor = cursor_over(state);
 	cursor_sized(&cursor);
-	bool is_ledger = cursor_u8(&cursor) == TAKEOVER_LEDGER_FORMAT;
+	bool is_ledger = (cursor_u8(&cursor) & ~TAKEOVER_HAS_OUTER) == TAKEOVER_LEDGER_FORMAT;
 	struct crash *crash = is_ledger ? crash_read(bytes_part(state, LEDGER_PREAMBLE_BYTES, SIZE_MAX)) : NULL;
 	state_unmap(state);
 	return crash;

@@ -20,6 +20,9 @@
 #include "fs/call/call.h"
 
 enum { TAKEOVER_FORMAT = 3, TAKEOVER_LEDGER_FORMAT = 128 /* the preamble of a ledger */ };
+/* Added to either format if the mount has an outer directory (fs/mount/outer.h). Releases up to 0.7.0 cannot serve such
+ * a mount, and this makes them mount again. */
+enum { TAKEOVER_HAS_OUTER = 64 };
 
 struct takeover_problem {
 	const char *reason; /* for the log; NULL: there is no problem */

@@ -37,6 +37,11 @@ int64_t fs_now_ns(struct fs *fs)
 	return wall_ns > seen_ns ? wall_ns : seen_ns + 1;
 }
 
+uint64_t fs_kernel_id(const struct fs *fs, uint64_t id)
+{
+	return id == NODE_ID_ROOT && fs->has_outer ? NODE_ID_TOP : id;
+}
+
 bool fs_is_local(const struct fs *fs)
 {
 	return fs->options.reads == FS_READS_LOCAL;

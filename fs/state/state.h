@@ -58,9 +58,10 @@ struct fs {
 	struct pages *pages;
 	atomic_size_t page_waiters; /* The number of calls that wait for a flush of mapped pages. */
 	struct fuse_session *session;
-	struct request_queue *queued;                         /* The requests that the backlog has read, or NULL. */
-	struct backlog *backlog;                              /* NULL: no takeover */
-	struct leftovers *leftovers;                          /* NULL for a new mount. */
+	struct request_queue *queued; /* The requests to answer first, or NULL. */
+	struct request_queue *early;  /* Those that came while a new mount was attached, or NULL. */
+	struct backlog *backlog;      /* NULL: no takeover */
+	struct leftovers *leftovers;  /* NULL for a new mount. */
 	bool (*refuses)(struct fs *fs, struct bytes request); /* See session_serve(). */
 	pthread_t workers[FS_WORKERS];
 	size_t worker_count;
@@ -74,6 +75,7 @@ struct fs {
 	dev_t device;                     /* st_dev of its files */
 	mode_t mount_point_mode;          /* of the directory below the mount, before it was protected */
 	bool replaces_mount;              /* fs_start_instead() */
+	bool has_outer;                   /* see fs/mount/outer.h */
 	uint64_t nonce;                   /* identifies this mount in its notes */
 	_Atomic int64_t newest_time_ns;   /* of the commits that were applied */
 	_Atomic uint64_t calls;           /* under way */
@@ -108,6 +110,8 @@ uint64_t fs_deadline_ns(struct fs *fs, uint64_t timeout_ms);
 void fs_end_grace(struct fs *fs);
 /* The time for a change that is made here: the wall clock, but always later than the commits applied so far. */
 int64_t fs_now_ns(struct fs *fs);
+/* The id by which the kernel knows a node, for a notification. */
+uint64_t fs_kernel_id(const struct fs *fs, uint64_t id);
 bool fs_is_local(const struct fs *fs);
 /* True: reads are linearizable, and use read leases. */
 bool fs_has_leases(const struct fs *fs);

@@ -7,7 +7,8 @@
  * if the value is "ignored", the daemon does not keep it, like version 0.3.0. While the file that FAULTY_STALL names
  * exists, the daemon applies no entry. FAULTY_CRASH names a directory, in which a file with the name of one of the
  * moments below makes the daemon kill itself there, once; a directory does so every time. With FAULTY_NO_RESEND, the
- * kernel is not asked to repeat requests, as before Linux 6.9.
+ * kernel is not asked to repeat requests, as before Linux 6.9. FAULTY_ATTACH affects the last step of a new mount: with
+ * "refused" it fails, and with "slow" the daemon learns of its success a second late.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -24,12 +25,14 @@
 #include "base/file.h"
 #include "base/memory.h"
 #include "fs/call/call.h"
+#include "fs/mount/outer.h"
+#include "fs/mount/swap.h"
 #include "fs/replay/replay_state.h"
 #include "fs/restart/restart.h"
 #include "store/object/object.h"
 #include "store/store.h"
 
-enum { FAULTY_PAUSE_MS = 20 /* longer than a save takes */, FAULTY_MINOR_OF_5_15 = 34 };
+enum { FAULTY_PAUSE_MS = 20 /* longer than a save takes */, FAULTY_LATE_MS = 1000, FAULTY_MINOR_OF_5_15 = 34 };
 
 enum bug bug_planted;
 
@@ -248,6 +251,39 @@ enum err faulty_replica_start(struct replica *replica)
 {
 	faulty_crash_at("starting");
 	return real_replica_start(replica);
+}
+
+int real_open_tree(int directory, const char *path, unsigned flags) __asm__("__real_open_tree");
+int faulty_open_tree(int directory, const char *path, unsigned flags) __asm__("__wrap_open_tree");
+
+/* Without a local copy, the first caller is the process that mounts, which dies instead of the daemon. */
+int faulty_open_tree(int directory, const char *path, unsigned flags)
+{
+	faulty_crash_at("staged");
+	return real_open_tree(directory, path, flags);
+}
+
+void real_outer_answer(struct fs *fs, const struct fuse_in_header *request) __asm__("__real_outer_answer");
+void faulty_outer_answer(struct fs *fs, const struct fuse_in_header *request) __asm__("__wrap_outer_answer");
+
+void faulty_outer_answer(struct fs *fs, const struct fuse_in_header *request)
+{
+	faulty_crash_at("attaching");
+	real_outer_answer(fs, request);
+}
+
+bool real_swap_put_on_top(const char *path, int tree) __asm__("__real_swap_put_on_top");
+bool faulty_swap_put_on_top(const char *path, int tree) __asm__("__wrap_swap_put_on_top");
+
+bool faulty_swap_put_on_top(const char *path, int tree)
+{
+	const char *fault = getenv("FAULTY_ATTACH") ?: "";
+	errno = EACCES;
+	bool is_put = strcmp(fault, "refused") != 0 && real_swap_put_on_top(path, tree);
+	if (strcmp(fault, "slow") == 0)
+		poll(NULL, 0, FAULTY_LATE_MS);
+	faulty_crash_at("attached");
+	return is_put;
 }
 
 enum err real_cache_start(struct cache *cache) __asm__("__real_cache_start");

@@ -112,6 +112,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/files/test_local_certificate.py \
 	tests/mount/files/test_long_history.py \
 	tests/mount/files/test_many_names.py \
+	tests/mount/files/test_mount_forms.py \
 	tests/mount/files/test_mount_point.py \
 	tests/mount/files/test_open_files.py \
 	tests/mount/files/test_open_reads.py \
@@ -191,7 +192,7 @@ tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=init_asked,--wrap=object_stat,--wrap=store_apply,--wrap=clock_wall_ns,--wrap=fuse_reply_statfs \
 	-Wl,--wrap=replay_lookup,--wrap=replay_changed,--wrap=inflight_remove,--wrap=fuse_reply_buf,--wrap=helper_do \
 	-Wl,--wrap=backlog_ask_again,--wrap=replica_open,--wrap=replica_start,--wrap=recovery_load,--wrap=cache_start \
-	-Wl,--wrap=op_lock_release
+	-Wl,--wrap=op_lock_release,--wrap=open_tree,--wrap=outer_answer,--wrap=swap_put_on_top
 tests_mount_faulty_LDADD = $(etcfsd_LDADD)
 
 TESTS += $(MOUNT_TESTS)
