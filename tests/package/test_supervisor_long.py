@@ -35,7 +35,7 @@ class Supervised(Packages):
         self.new = repack(self.package, self.folder, "1.0")
         self.old = former_package(self.folder, former.FIFTH, "0.5.0")
         (self.folder / "last").mkdir()
-        self.last = former_package(self.folder / "last", former.SIXTH, "0.6.0")
+        self.last = former_package(self.folder / "last", former.SEVENTH, "0.7.0")
         return self
 
     def start(self, package):
@@ -293,8 +293,15 @@ def a_failed_upgrade_falls_back_and_says_so(site):
             machine.run(f"kill -KILL {DAEMON}")
 
 
+def _upgraded(site):
+    """An older release can take over only a mount that an older release has made (decision 0022)."""
+    machine = site.start(site.old)
+    site.install(machine, site.new)
+    return machine
+
+
 def a_downgrade_keeps_the_mount(site):
-    machine = site.start(site.new)
+    machine = _upgraded(site)
     with _mount_kept(machine):
         site.install(machine, site.old)
         expect("0.5.0" in machine.run(f"systemctl reload etcfsd && /proc/{DAEMON}/exe --version"), "0.5.0 runs")
@@ -308,7 +315,7 @@ def a_downgrade_keeps_the_mount(site):
 def a_downgrade_disables_the_settings_that_the_older_daemon_rejects(site):
     settings = ("reads = available", "allow-exposed-keys: /service")
     for command in ("reload", "restart"):
-        machine = site.start(site.new)
+        machine = _upgraded(site)
         save(machine / "etc/etcfsd.conf", CONFIG + "".join(f"{line}\n" for line in settings))
         expect("etcfs:" not in (said := site.install(machine, site.new)), f"an upgrade keeps them:\n{said}")
         with _mount_kept(machine):
