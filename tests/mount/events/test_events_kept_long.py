@@ -34,8 +34,10 @@ def events_work_with_the_previous_release(cluster):
     node, previous = cluster[2], former.programs(former.FIFTH)
     node.stop()
     node.program = node.folder / "etcfsd"
-    install(BUILDDIR)
+    install(previous)  # It could not take over a mount that this release has made.
     node.start().wait_ready()
+    install(BUILDDIR)
+    restart(node)
     scene = Scene(cluster)
     with scene.delayed():
         scene.together("sed -i s/old/new/ d/file")
