@@ -18,7 +18,7 @@ from sides import Ours, fill
 
 FAR_MS, NEAR_MS = 60, 2  # round trips between the voters
 IDLE_SECONDS = 62  # earlier releases cached names for a minute
-OTHER_FILES = 20_000  # more than the daemon lets the kernel cache
+OTHER_FILES = 70_000  # more than the daemon lets the kernel cache
 SAVES_PER_SECOND = 20
 SLOW_MS = 5000  # a measurement that takes longer is not repeated
 WARM_UPS = 3

@@ -453,10 +453,10 @@ class SteadyCluster(Cluster):
 class FaultyCluster(SteadyCluster):
     """Three daemons of tests/mount/faulty.c. A node applies nothing while its folder has a file called `stall`."""
 
-    def __init__(self, bug=None, old_kernel=False, slow_stat=False):
+    def __init__(self, bug=None, old_kernel=False, slow_stat=False, names_max=None):
         super().__init__(3)
         self.variables = [f"FAULTY_BUG={bug}"] * bool(bug) + ["FAULTY_OLD_KERNEL=yes"] * old_kernel
-        self.variables += ["FAULTY_SLOW_STAT=yes"] * slow_stat
+        self.variables += ["FAULTY_SLOW_STAT=yes"] * slow_stat + [f"FAULTY_NAMES_MAX={names_max}"] * bool(names_max)
 
     def start(self):
         for node in self.nodes:

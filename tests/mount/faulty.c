@@ -9,6 +9,7 @@
  * moments below makes the daemon kill itself there, once; a directory does so every time. With FAULTY_NO_RESEND, the
  * kernel is not asked to repeat requests, as before Linux 6.9. FAULTY_ATTACH affects the last step of a new mount: with
  * "refused" it fails, and with "slow" the daemon learns of its success a second late.
+ * FAULTY_NAMES_MAX replaces CACHED_NAMES_MAX.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -284,6 +285,16 @@ bool faulty_swap_put_on_top(const char *path, int tree)
 		poll(NULL, 0, FAULTY_LATE_MS);
 	faulty_crash_at("attached");
 	return is_put;
+}
+
+struct cached_names *real_cached_names_new(struct ledger *ledger, size_t count_max) __asm__("__real_cached_names_new");
+struct cached_names *faulty_cached_names_new(struct ledger *ledger,
+                                             size_t count_max) __asm__("__wrap_cached_names_new");
+
+struct cached_names *faulty_cached_names_new(struct ledger *ledger, size_t count_max)
+{
+	const char *text = getenv("FAULTY_NAMES_MAX");
+	return real_cached_names_new(ledger, text != NULL ? strtoul(text, NULL, 10) : count_max);
 }
 
 enum err real_cache_start(struct cache *cache) __asm__("__real_cache_start");

@@ -149,6 +149,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/failures/test_far_reads_long.py \
 	tests/mount/failures/test_linearizable.py \
 	tests/mount/files/test_idle_long.py \
+	tests/mount/files/test_many_names_long.py \
 	tests/mount/files/test_memory_long.py \
 	tests/mount/files/test_owners_convert_long.py \
 	tests/mount/files/test_owners_long.py \
@@ -192,7 +193,7 @@ tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=init_asked,--wrap=object_stat,--wrap=store_apply,--wrap=clock_wall_ns,--wrap=fuse_reply_statfs \
 	-Wl,--wrap=replay_lookup,--wrap=replay_changed,--wrap=inflight_remove,--wrap=fuse_reply_buf,--wrap=helper_do \
 	-Wl,--wrap=backlog_ask_again,--wrap=replica_open,--wrap=replica_start,--wrap=recovery_load,--wrap=cache_start \
-	-Wl,--wrap=op_lock_release,--wrap=open_tree,--wrap=outer_answer,--wrap=swap_put_on_top
+	-Wl,--wrap=op_lock_release,--wrap=open_tree,--wrap=outer_answer,--wrap=swap_put_on_top,--wrap=cached_names_new
 tests_mount_faulty_LDADD = $(etcfsd_LDADD)
 
 TESTS += $(MOUNT_TESTS)

@@ -66,6 +66,8 @@ def _group(bug, case, words):
         return Group(far.FarCluster(bug), is_found)
     if (bug, case, words) in CRASH_FAULTS:
         return Group(survival.CrashingCluster(bug), is_found)
+    if case is names.a_full_table_makes_room_and_shows_no_removed_name:
+        return Group(FaultyCluster(bug, names_max=names.NAMES_MAX), is_found)
     return Group(FaultyCluster(bug, old_kernel=case in whole.CASES + whole.LEASED_CASES), is_found)
 
 
