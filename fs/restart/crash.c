@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <linux/fuse.h>
+#include <malloc.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -44,9 +45,13 @@ void crash_release_requests(struct crash *crash, int connection)
 		close(clone);
 }
 
+/* The records of a large mount take tens of megabytes. The recovered tables lie above them in the heap, so free() alone
+ * would not return that memory to the system. */
 void crash_free(struct crash *crash)
 {
-	if (crash != NULL)
-		arena_fini(&crash->arena);
+	if (crash == NULL)
+		return;
+	arena_fini(&crash->arena);
 	free(crash);
+	malloc_trim(0);
 }
