@@ -306,6 +306,21 @@ static bool trial_is_pulled(const struct policy *policy, const struct trial *tri
 	return policy->choice != NULL && !policy->choice->is_only_for_added;
 }
 
+/* Numbers are not compared, because programs such as nginx put the time and their process ID into each message. */
+static bool trial_is_same_output(const char *one, const char *other)
+{
+	static const char digits[] = "0123456789";
+	for (;; one++, other++) {
+		size_t one_size = strspn(one, digits), other_size = strspn(other, digits);
+		one += one_size;
+		other += other_size;
+		if ((one_size == 0) != (other_size == 0) || *one != *other)
+			return false;
+		if (*one == '\0')
+			return true;
+	}
+}
+
 /* A check that fails in the same way on the installed files has not judged the change. It may be unable to see the new
  * files, or need a service that has failed. Access files have their own rules, which never install such a version.
  * After a local edit, the comparison proves nothing, because the check may have rejected both versions. */
@@ -322,7 +337,7 @@ static enum err trial_is_unjudged(const struct policy *policy, const struct chec
 		return ERR_OK;
 	TRY(checker->run(checker->argument, &(struct trial){.part = TRIAL_NONE}, &without, problem));
 	*ret_is_unjudged = without.failure != NULL && strcmp(with->failure, without.failure) == 0 &&
-	                   strcmp(with->output ?: "", without.output ?: "") == 0;
+	                   trial_is_same_output(with->output ?: "", without.output ?: "");
 	return ERR_OK;
 }
 
