@@ -139,6 +139,15 @@ static bool show_has_refused_edit(const Etcfs__Control__SyncPath *path)
 	return false;
 }
 
+/* If a pull can override a failed check, the reason of that hold says so itself. */
+static bool show_yields_to_pull(const Etcfs__Control__SyncPath *path)
+{
+	for (size_t at = 0; at < path->n_files; at++)
+		if (cause_yields_to(cause_find(path->files[at]->cause), OVERRIDE_PULL))
+			return true;
+	return false;
+}
+
 /* The remedy of each cause is given once, for the first file or path that has it. */
 static void show_remedy(ProtobufCBinaryData path, const char *cause, bool is_shown[CAUSES], struct arena *arena)
 {
@@ -173,13 +182,17 @@ static void show_choices(const struct session *session, const Etcfs__Control__Sy
 		        path);
 		return;
 	}
-	fprintf(stderr, "A file stays held until you fix the cause or choose which version to keep. These commands "
-	                "also accept a single file:\n");
+	may_push &= !show_has_refused_edit(held);
+	bool may_pull = show_yields_to_pull(held);
+	fprintf(stderr, "A file stays held until you fix the cause%s:\n",
+	        may_push || may_pull ? " or choose which version to keep. These commands also accept a single file"
+	                             : "");
 	fprintf(stderr, "  etcfs sync diff %s    show the differences\n", path);
-	if (may_push && !show_has_refused_edit(held))
+	if (may_push)
 		fprintf(stderr, "  etcfs sync push %s    keep this machine's version%s\n", path,
 		        show_is_partly_applied(held) ? ", which deletes the rejected lines on all machines" : "");
-	fprintf(stderr, "  etcfs sync pull %s    keep the cluster's version\n", path);
+	if (may_pull)
+		fprintf(stderr, "  etcfs sync pull %s    keep the cluster's version\n", path);
 }
 
 enum cli_exit show_summary(struct session *session)

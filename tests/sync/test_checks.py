@@ -182,8 +182,9 @@ def a_check_that_could_not_see_the_files_is_refused(site):
 
 
 def a_pull_overrides_only_a_check_that_has_not_judged_the_change(site):
-    """Like one in a container, this check does not see the new files: it reads a copy that the reload makes."""
-    blind = "--check '! grep -s bad $ROOT/seen' --reload 'cp /etc/app/main $ROOT/seen'"
+    """Like one in a container, this check does not see the new files: it reads a copy that the reload makes. Like
+    nginx, it prints its process ID."""
+    blind = "--check 'echo pid $$; ! grep -s bad $ROOT/seen' --reload 'cp /etc/app/main $ROOT/seen'"
     with site.syncing(1, APP, blind) as (a,):
         for text in "bad", "corrected":
             save(site[1] / "app/main", text)
@@ -197,7 +198,7 @@ def a_pull_overrides_only_a_check_that_has_not_judged_the_change(site):
         save(site[1] / "app/main", "bad")
         a.wait_held("/etc/app/main", "exited with status 3")
         a.sync("pull --yes /etc/app", status=1)
-        expect(a.text("app/main") == "good\n" and "pull" not in a.holds()["/etc/app/main"], "a judged change stays out")
+        expect(a.text("app/main") == "good\n" and "pull" not in a.sync("", status=1), "a judged change stays out")
         a.sh("echo bad >app/main; echo edited >app/other")
         save(site[1] / "app/new", "new")
         a.sync("pull --yes /etc/app", status=1)
