@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The recipe for signed deployments, from the text of docs/recipes.md. One machine is CI, and another is a server."""
 
+import contextlib
+
 from lib.harness import expect, save, until
 from lib.runner import run
 from lib.synced import ARRIVAL_SECONDS, Site
@@ -26,8 +28,8 @@ def _expect_refused(server, what):
     expect("check_failed" in said and server.text("sites/a.conf") == "second\n", f"{what}: {said}")
 
 
-def a_server_installs_only_what_ci_has_signed_last(site):
-    node = site[1]
+@contextlib.contextmanager
+def _machines(site):
     with site.machines(2) as (ci, server):
         for machine in ci, server:
             _install(machine, "list-tree", LIST_TREE)
@@ -35,6 +37,12 @@ def a_server_installs_only_what_ci_has_signed_last(site):
         _install(server, "nginx", "#!/bin/sh")
         _install(server, "systemctl", '#!/bin/sh\n[ "$1" != is-failed ]')
         ci.sh(f"cd $ROOT; ssh-keygen -q -t ed25519 -N '' -f deploy-key; cp deploy-key.pub {server.root}")
+        yield ci, server
+
+
+def a_server_installs_only_what_ci_has_signed_last(site):
+    node = site[1]
+    with _machines(site) as (ci, server):
         _deploy(ci, "first")
         server.sh(f"cd $ROOT; {SET_UP}")
         server.serve()
@@ -56,5 +64,28 @@ def a_server_installs_only_what_ci_has_signed_last(site):
         server.wait_for("sites/a.conf", "first\n")
 
 
+def _expect_no_pull(server, installed, what):
+    said = server.sync("pull --yes /etc/sites", status=None)
+    expect(server.text("sites/a.conf") == installed, f"{what}, a pull installs nothing: {said}")
+    said = server.sync("", status=1)
+    expect("check-signed" in said and "pull" not in said, f"{what}, the hold advises no pull: {said}")
+
+
+def a_pull_installs_no_unsigned_change_although_the_installed_files_fail_too(site):
+    saved = site[1] / "sites"
+    with _machines(site) as (ci, server):
+        ci.sh(f"mkdir {saved}; echo unsigned >{saved}/a.conf")
+        server.sh(f"mkdir sites; cd $ROOT; {SET_UP}", status=None)
+        _expect_no_pull(server, None, "on a new server")
+        _deploy(ci, "first")
+        server.sync("pull --yes /etc/sites")
+        ci.sh(f"echo unsigned >{saved}/a.conf")
+        server.sh("ssh-keygen -q -t ed25519 -N '' -f $ROOT/new; echo ci $(cat $ROOT/new.pub) >deploy-signers")
+        _expect_no_pull(server, "first\n", "after a change of the key")
+        server.sh("rm $ROOT/bin/check-signed")
+        _expect_no_pull(server, "first\n", "without the script")
+
+
 if __name__ == "__main__":
-    run(Site(1), a_server_installs_only_what_ci_has_signed_last, needs=["ssh-keygen"])
+    run(Site(1), a_server_installs_only_what_ci_has_signed_last,
+        a_pull_installs_no_unsigned_change_although_the_installed_files_fail_too, needs=["ssh-keygen"])
