@@ -16,9 +16,11 @@ import subprocess
 import time
 from functools import partial
 
-from figures import Table, by_turns, cpu_seconds, daemons, per_second, ratio, resident_mib
+from figures import Table, by_turns, per_second, ratio, resident_mib
 from lib.cluster import SteadyCluster
+from lib.crowd import running_seconds
 from lib.harness import expect, save, sh, until
+from lib.restarts import restart
 from sides import LEADER, Ours, measured, settle, turns
 
 SAVES_A_DAY = (100, 1000)
@@ -26,7 +28,8 @@ DIRECTORIES, FILES, LINES = 100, 20, 32  # a file has about 1 KiB
 MONTHS, WRITERS = 12, 12
 RENAMED_EVERY = 10  # one in so many saves goes through a temporary file with a new name, as with sed -i
 HISTORY_BYTES = "2GiB"  # so that the larger history is kept whole
-IDLE_SECONDS, LONG_SECONDS = 5, 600
+SCRUB_SECONDS, IDLE_SECONDS = 15, 20  # a scrub has begun after the first, and is measured for the second
+LONG_SECONDS = 600
 
 
 def _write(node, month, count, writer):
@@ -153,17 +156,28 @@ def _counted_bytes(node):
     return int(node.status()["history"]["bytes"])
 
 
+def _idle_percent(cluster):
+    """For its first minutes, a member that has joined counts the whole history as recent, which its status does not
+    show. After a reload, the status tells when the measuring has ended."""
+    for node in cluster:
+        restart(node)
+    time.sleep(SCRUB_SECONDS)
+    for node in cluster:
+        expect(_counted_bytes(node) != 0, f"{node.name} has counted its history")
+    pids = [node.daemon_pid() for node in cluster]
+    before = running_seconds(*pids)
+    time.sleep(IDLE_SECONDS)
+    return 100 * (running_seconds(*pids) - before) / IDLE_SECONDS / len(pids)
+
+
 def _costs(cluster):
     node = cluster[1]
-    counted = [_counted_bytes(member) for member in cluster][0]
-    before = cpu_seconds(daemons(cluster))
-    time.sleep(IDLE_SECONDS)
-    idle = (cpu_seconds(daemons(cluster)) - before) / IDLE_SECONDS / len(cluster.nodes)
+    counted = _counted_bytes(node)
     return {"revisions": f"{int(node.status()['revision']):,}",
             "size as `--history-bytes` counts it, MiB": f"{counted / 2**20:,.0f}",
             "store on disk, MiB": sh(f"du -sm --exclude reserve '{node.data}/store'").split()[0],
             "memory of a member, MiB": f"{resident_mib([node.process.pid]):,.0f}",
-            "CPU of an idle member, % of a core": f"{100 * idle:.1f}"}
+            "CPU of an idle member, % of a core": f"{_idle_percent(cluster):.2f}"}
 
 
 def _column(options, saves, plain):
