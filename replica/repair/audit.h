@@ -15,9 +15,11 @@
 
 enum {
 	AUDIT_STEP_BYTES = 256 << 10, /* in one round of the keeper */
-	AUDIT_CPU_SHARE = 125,        /* reading takes at most one part in so many of a core */
-	AUDIT_REST_MS = 10000,        /* after the leader has read everything */
-	AUDIT_PATIENCE_MS = 6000,     /* for the index to be applied, before the leader names another one */
+	/* Reading takes at most one part in so many of a core. A year of 1,000 saves a day needs 4 to 8 seconds of CPU
+	 * time, so its round still ends within an hour. */
+	AUDIT_CPU_SHARE = 400,
+	AUDIT_REST_MS = 10000,    /* after the leader has read everything */
+	AUDIT_PATIENCE_MS = 6000, /* for the index to be applied, before the leader names another one */
 	/* The index lies this many seconds ahead in the log, so that all members hear of it in time. */
 	AUDIT_AHEAD_S = 3,
 };

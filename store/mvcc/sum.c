@@ -150,7 +150,7 @@ static bool sum_next_family(struct kv_sum *sum)
 		sum_add(sum, BYTES_NONE, numbers, sizeof numbers / sizeof *numbers);
 		sum_family(sum, FAMILY_META, layout_accounts(), layout_accounts_end());
 	} else {
-		/* Compacted changes are left out: each member deletes them at its own pace. The view may be half an
+		/* Compacted changes are left out: each member deletes them at its own pace. The view may be an
 		 * hour old by now. Without an end, one step would have to skip every change written since then. */
 		sum_family(sum, FAMILY_CHANGES, layout_change(state->compacted + 1, &sum->arena),
 		           layout_change(state->revision + 1, &sum->end));

@@ -1,6 +1,7 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""An idle member with a long history needs little CPU time, and still finishes its scrub within half an hour."""
+"""An idle member with a long history needs little CPU time, and still scrubs a year of 1,000 saves a day within an
+hour. To save time, the test has half of that history, and allows half an hour."""
 
 import subprocess
 import time
@@ -11,8 +12,8 @@ from lib.harness import BUILDDIR, expect, until
 from lib.observers import revision_of
 from lib.runner import run
 
-KEYS, REVISIONS = 10_000, 600_000
-CORE_SHARE_MAX = 0.02  # with room for a busy machine; the benchmark measures the exact figure
+KEYS, REVISIONS = 10_000, 365_000 // 2
+CORE_SHARE_MAX = 0.01  # with room for a busy machine; the benchmark measures the exact figure
 WINDOW_SECONDS, WINDOWS = 20, 6
 ROUND_SECONDS_MAX = 1800
 
