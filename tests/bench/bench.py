@@ -37,7 +37,8 @@ from figures import Table
 from lib.harness import BUILDDIR, sh
 
 ROUNDS = 5
-COMPARING = ("short", "writes", "reads", "cold", "memory", "floor", "programs", "age", "pauses", "history")
+COMPARING = ("short", "writes", "reads", "cold", "memory", "floor", "programs", "age", "pauses", "history",
+             "full-cache")
 PAGE = {"writes": bench_files.writes, "events": bench_files.latency_of_events, "reads": bench_files.reads,
         "cold": bench_cold.cold, "readers": bench_files.beside_readers, "container": bench_files.in_a_container,
         "trees": bench_files.trees, "sync": bench_sync.sync, "api": bench_api.calls, "memory": bench_memory.memory,
@@ -47,7 +48,7 @@ PAGE = {"writes": bench_files.writes, "events": bench_files.latency_of_events, "
 PARTS = {**PAGE, "short": bench_short.short_form, "clients": bench_api.all_clients, "compaction": bench_api.compaction,
          "million": bench_memory.million, "backup": bench_backup.bench_backups, "tls": bench_tls.tls,
          "directories": bench_directories.bench_directories, "large-files": bench_files.large_files,
-         "gluster": bench_gluster.bench_gluster}
+         "gluster": bench_gluster.bench_gluster, "full-cache": bench_pauses.full_cache}
 
 
 def print_machine():

@@ -10,15 +10,16 @@ import threading
 import time
 from functools import partial
 
-from figures import LONG_SECONDS, Table, by_turns, daemons, wait_idle
+from figures import LONG_SECONDS, Table, by_turns, daemons, resident_mib, tmpfs, wait_idle
 from lib import restarts
 from lib.cluster import Cluster
-from lib.harness import BUILDDIR, errno_of, expect, load, save, until
+from lib.harness import BUILDDIR, errno_of, expect, load, save, sh, until
 from lib.manager import Manager
-from machine import has_supervisor
+from machine import has_supervisor, started
 from sides import Ours, fill
 
 MANY_KEYS = 100_000
+CACHED_FILES, FOLDER_FILES = 60_000, 100  # the kernel may cache all of their names
 READ_EVERY_SECONDS = 0.005
 BEFORE_SECONDS, AFTER_SECONDS = 2, 6  # the reader gets a read lease first, and a second pause would show afterwards
 GIVE_UP_SECONDS = 90
@@ -97,22 +98,26 @@ def _cluster(build, keys):
             node.kill()
 
 
+def _read_during(event, cluster, node, name):
+    reader = Reader(node / name)
+    reader.start()
+    try:
+        time.sleep(BEFORE_SECONDS)
+        event(cluster, node)
+        end = time.monotonic() + AFTER_SECONDS
+        until(lambda: reader.read_at > end, GIVE_UP_SECONDS, "reads work again")
+    finally:
+        reader.stopping.set()
+    reader.join()
+    return reader
+
+
 def _measure(build, event, keys):
     with _cluster(build, keys) as cluster:
         node = cluster.followers()[0]
         if event is _restart:
             _run_as_unit(node)
-        reader = Reader(node / "read")
-        reader.start()
-        try:
-            time.sleep(BEFORE_SECONDS)
-            event(cluster, node)
-            end = time.monotonic() + AFTER_SECONDS
-            until(lambda: reader.read_at > end, GIVE_UP_SECONDS, "reads work again")
-        finally:
-            reader.stopping.set()
-        reader.join()
-        return reader
+        return _read_during(event, cluster, node, "read")
 
 
 def _cells(readers):
@@ -136,3 +141,49 @@ def pauses(options):
         results = by_turns(options.rounds, *(partial(_measure, build, event, keys) for build in able))
         cells = [cell for readers in results for cell in _cells(readers)]
         table.row(name, *cells, *[""] * (len(columns) - len(cells)))
+
+
+@contextlib.contextmanager
+def _follower_with(build, tree):
+    """Yields a cluster and a follower. Only that node keeps a local copy, because more would only prolong the setup."""
+    with started(Cluster(3, starts=False, reads="available"), build / "etcfsd") as cluster:
+        node = cluster.followers()[0]
+        node.stop()
+        node.options["copy_to"] = node.folder / "copy"
+        node.start().wait_ready()
+        cluster.leader().etcfs("import", "--to", "/tree", tree, seconds=LONG_SECONDS)
+        save(node / "last", "text")
+        until((node.folder / "copy/files/last").exists, LONG_SECONDS, f"{node.name} has its local copy")
+        restarts.restart(node)  # otherwise, the first crash would also have to apply the import again
+        yield cluster, node
+        for member in cluster.running:
+            member.kill()
+
+
+def _measure_after_walk(event, cluster, node):
+    """Returns the reader, and the daemon's resident memory: before or after the event, whichever is more."""
+    sh("find tree -size +1M", cwd=node.mount, seconds=LONG_SECONDS)
+    wait_idle(daemons(cluster))
+    before_mib = resident_mib([node.daemon_pid()])
+    reader = _read_during(event, cluster, node, "tree/d0/f0")
+    return reader, max(before_mib, resident_mib([node.daemon_pid()]))
+
+
+def full_cache(options):
+    """After a crash, the first read in a directory waits until all of its cached names have been checked. So one large
+    directory is the worst case."""
+    files = CACHED_FILES // options.divisor
+    builds = [BUILDDIR, options.former] if options.former else [BUILDDIR]
+    columns = [column for name in ("this build", "former")[:len(builds)] for column in (name, "failed reads", "MiB")]
+    table = Table(f"Longest pause of a reader after a `find` over {files:,} files", "seconds, median / worst", *columns)
+    for shape, each in (f"directories of {FOLDER_FILES} files", FOLDER_FILES), ("one directory", files):
+        with tmpfs() as tree, contextlib.ExitStack() as stack:
+            for number in range(files):
+                (tree / f"d{number // each}").mkdir(exist_ok=True)
+                save(tree / f"d{number // each}/f{number}", "setting = on\n")
+            sides = [stack.enter_context(_follower_with(build, tree)) for build in builds]
+            for name, event in ("crash", partial(_signal_daemon, signal.SIGKILL)), ("reload", _reload):
+                results = by_turns(options.rounds, *(partial(_measure_after_walk, event, *side) for side in sides))
+                columns = (zip(*rounds) for rounds in results)
+                table.row(f"{shape}: {name}",
+                          *(cell for readers, mib in columns for cell in (*_cells(readers), f"{max(mib):.0f}")))
