@@ -114,7 +114,7 @@ static void serve_note_change(struct serve *serve, size_t place, const Etcfs__Co
 		changes->is_all |= synced->is_staged && bytes_equal(key, bytes_of_string(control_plan_key(top, arena)));
 		if (!scope_holds(top, key))
 			continue;
-		serve->children[at % serve->list.count].revision = change->revision;
+		serve->children[place].revision = change->revision;
 		changes->is_all |= change->revision > serve->revision || key.size > PATH_MAX;
 		changes_add(changes, arena_dup_string(arena, bytes_from(key, top.size)));
 	}

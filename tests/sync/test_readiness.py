@@ -155,6 +155,15 @@ def a_check_waits_for_the_change_of_another_path(site):
         _wait_plan(site, "/app", "reverted")
 
 
+def a_failed_check_does_not_wait_for_a_path_that_has_no_change(site):
+    with site.syncing(1, APP) as (a,):
+        a.sh("echo good >zone; etcfs sync add /etc/zone --check '! grep typo /etc/zone'")
+        a.settle().settle("/etc/zone")
+        save(site[1] / "zone", "typo\n")
+        a.wait_cause("/etc/zone", "change-fails-check")
+        until(lambda: "check_failed" in a.sh("etcfs rollout /zone", status=None), ARRIVAL_SECONDS, "it has failed")
+
+
 def a_standby_neither_passes_nor_fails(site):
     with _with_unit(site, "--test-timeout 1s") as a:
         _set_unit(a, ActiveState="inactive")
