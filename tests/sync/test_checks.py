@@ -134,6 +134,16 @@ def a_file_that_cannot_be_replaced_causes_no_reload(site):
         expect("is a mount point" in said and _reloads(a) == ["good good"], f"{_reloads(a)}:\n{said}")
 
 
+def sed_on_the_mount_causes_one_reload_without_its_temporary_file(site):
+    with site.syncing(1, APP, RELOAD) as (a,):
+        a.settle()
+        for old, new in ("good", "second"), ("second", "third"):
+            sh(f"sed -i s/{old}/{new}/ {site[1] / 'app/main'}")
+            a.wait_for("app/main", f"{new}\n")
+            a.settle()
+        expect(_reloads(a) == ["good good", "second good", "third good"], f"the reloads are {_reloads(a)}")
+
+
 def a_check_may_write_beside_the_files(site):
     with site.syncing(1, APP, "--check 'touch /etc/app; date >/etc/app/log' --except log") as (a,):
         a.sh("echo new >app/main")
