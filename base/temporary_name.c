@@ -26,8 +26,13 @@ static const struct {
     {"*.bak", TEMPORARY_NO_OBJECT},
     {"*.orig", TEMPORARY_NO_OBJECT},
     {"*.save", TEMPORARY_NO_OBJECT},
-    {"*.tmp", TEMPORARY_NO_OBJECT},
-    {"*___jb_*___", TEMPORARY_NO_OBJECT},
+    {"*.tmp", TEMPORARY_NO_OBJECT | TEMPORARY_BRIEF},
+    {"*___jb_*___", TEMPORARY_NO_OBJECT | TEMPORARY_BRIEF},
+    /* sed -i, perl -i, rsync and Ansible. */
+    {"sed??????", TEMPORARY_BRIEF},
+    {"XX??????", TEMPORARY_BRIEF},
+    {".*.??????", TEMPORARY_BRIEF},
+    {".ansible_tmp*", TEMPORARY_BRIEF},
     {"*.dpkg-*", TEMPORARY_OF_DPKG | TEMPORARY_UNREAD},
     {"*.ucf-*", TEMPORARY_OF_DPKG | TEMPORARY_UNREAD},
     /* rpm's backups, and the files that it is still unpacking. */

@@ -20,6 +20,9 @@ enum temporary_column {
 	/* Kubernetes would take it for a damaged object, so the mount refuses it there. This column can be generous,
 	 * because a refusal loses nothing. */
 	TEMPORARY_NO_OBJECT = 1 << 5,
+	/* A tool writes a new version under this name, and renames it a moment later. A real file can have such a name
+	 * too, so sync only waits briefly before it copies one from the cluster. */
+	TEMPORARY_BRIEF = 1 << 6,
 };
 
 /* Whether the name, which has no slash, is in any of these columns. ON_ANY_THREAD */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/service/worker.h"
 
-#include <fnmatch.h>
 #include <malloc.h>
 #include <poll.h>
 #include <string.h>
@@ -10,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/proto.h"
+#include "base/temporary_name.h"
 #include "client/local/template_facts.h"
 #include "sync/machine/machine.h"
 #include "sync/policy/verify.h"
@@ -54,7 +54,7 @@ struct worker {
 	uint32_t facts_checksum; /* from before they were last rendered */
 	size_t deletions;        /* in the cluster, that are not applied yet */
 	uint64_t first_deletion_ms, last_deletion_ms;
-	uint64_t sed_began_ms, sed_until_ms; /* rounds wait while `sed -i` is saving on the mount */
+	uint64_t rename_began_ms, rename_until_ms; /* rounds wait while a tool is saving on the mount */
 
 	uint64_t began_ms, command_ms; /* of the present round, and of its check or reload */
 	uint64_t due_ms, all_due_ms, retry_ms;
@@ -101,20 +101,21 @@ static void worker_set_acceptance(struct worker *worker, struct bytes packed)
 		worker->acceptance = NULL;
 }
 
-/* `sed -i` on the mount writes a file such as sedAb12Cd, and then renames it. That name is too ordinary to be excluded,
- * so the round waits for the rename, which also names the real file, and then briefly for sed's next file. */
-static void worker_note_sed(struct worker *worker, const Sync__Notice *notice)
+/* On the mount, a tool such as `sed -i` writes a file like sedAb12Cd, and then renames it. That name is too ordinary to
+ * be excluded, so the round waits for the rename, which also names the real file, and then briefly for the next file.
+ */
+static void worker_await_rename(struct worker *worker, const Sync__Notice *notice)
 {
 	size_t count = 0;
 	for (size_t at = 0; at < notice->n_names; at++)
-		count += fnmatch("/sed??????", strrchr(notice->names[at], '/') ?: "", 0) == 0;
+		count += temporary_name_is(basename(notice->names[at]), TEMPORARY_BRIEF);
 	if (count == 0)
 		return;
 	uint64_t now_ms = clock_steady_ms();
-	worker->sed_began_ms = worker->sed_began_ms != 0 ? worker->sed_began_ms : now_ms;
-	worker->sed_until_ms = worker->sed_began_ms + WORKER_AGAIN_MS;
+	worker->rename_began_ms = worker->rename_began_ms != 0 ? worker->rename_began_ms : now_ms;
+	worker->rename_until_ms = worker->rename_began_ms + WORKER_AGAIN_MS;
 	if (count < notice->n_names)
-		worker->sed_until_ms = MIN(worker->sed_until_ms, now_ms + WORKER_QUIET_MS);
+		worker->rename_until_ms = MIN(worker->rename_until_ms, now_ms + WORKER_QUIET_MS);
 }
 
 static void worker_read_notices(struct worker *worker)
@@ -129,7 +130,7 @@ static void worker_read_notices(struct worker *worker)
 		worker->changes.is_all |= notice->is_all;
 		for (size_t at = 0; at < notice->n_names; at++)
 			changes_add(&worker->changes, notice->names[at]);
-		worker_note_sed(worker, notice);
+		worker_await_rename(worker, notice);
 		if (notice->is_all || notice->n_names != 0) {
 			worker->kind = ROUND_WHOLE;
 			worker->due_ms = MIN(worker->due_ms, clock_steady_ms());
@@ -350,7 +351,7 @@ static void worker_round(struct worker *worker)
 	authors_begin_round(&worker->watches.authors);
 	worker_read_events(worker);
 	worker->began_ms = clock_steady_ms();
-	worker->sed_began_ms = worker->sed_until_ms = 0;
+	worker->rename_began_ms = worker->rename_until_ms = 0;
 	worker->changes.is_all |= worker->began_ms >= worker->all_due_ms || worker->probe.has_result;
 	changes_add_all(&worker->changes, &worker->watches.changes);
 	changes_clear(&worker->watches.changes);
@@ -390,7 +391,7 @@ static uint64_t worker_due_ms(const struct worker *worker)
 {
 	if (worker->first_event_ms != 0)
 		return MIN(worker->watches.last_ms + WORKER_QUIET_MS, worker->first_event_ms + WORKER_AGAIN_MS);
-	return MAX(MIN(worker->due_ms, worker->all_due_ms), worker->sed_until_ms);
+	return MAX(MIN(worker->due_ms, worker->all_due_ms), worker->rename_until_ms);
 }
 
 /* An edit just before a shutdown would otherwise be first seen after the reboot, and be held. */

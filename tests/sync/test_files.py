@@ -238,6 +238,27 @@ def nothing_passes_below_a_directory_that_is_held(site):
         expect("new: its parent directory is on hold" in a.sync("add --yes /etc/app", status=1), "it is not exposed")
 
 
+def a_tools_temporary_file_on_the_mount_is_not_installed(site):
+    """Sync waits only a second for the rename, so a slow save proves nothing."""
+    def is_saved_in_time(name):
+        a.settle().sh(": >$ROOT/reloads")
+        began, text = time.monotonic(), f"{time.monotonic()}\n"
+        save(site[1] / "app" / name, text)
+        time.sleep(0.1)
+        os.rename(site[1] / "app" / name, site[1] / "app/main")
+        seconds = time.monotonic() - began
+        a.wait_for("app/main", text)
+        return seconds < 0.5
+
+    with site.syncing(1, APP, "--reload 'ls -A /etc/app | xargs >>$ROOT/reloads'") as (a,):
+        for name in "sedAHgTAn", ".main.Zx81qa":
+            until(lambda name=name: is_saved_in_time(name), ARRIVAL_SECONDS, "the save is quick enough")
+            seen = a.settle().sh("cat $ROOT/reloads")
+            expect(len(seen.splitlines()) == 1 and name not in seen, f"there is one reload, without {name}: {seen}")
+        save(site[1] / "app/sediments", "a real file\n")
+        a.wait_for("app/sediments", "a real file\n")
+
+
 def owners_travel_by_name(site):
     with site.syncing(2, f"{APP}; chown redis:redis app/main; chmod 640 app/main") as (a, b):
         expect(b.sh("stat -c %U:%G:%u app/main") == "redis:redis:112\n", "the receiver has its own id")
