@@ -61,7 +61,7 @@ for earlier, case in itertools.pairwise(CASES):
 
 @after(*recipes.CASES)
 def every_block_was_run(_):
-    expect_all_run([recipes.SOFTWARE], {})
+    expect_all_run([recipes.SOFTWARE], {"mkdir -p /etc.d/redis": "test_checked_copy_long.py"})
 
 
 def _boot_now():

@@ -305,7 +305,7 @@ def cron_starts_a_job_on_all_or_on_one(site):
                     "chmod +x /usr/local/bin/make-report")
     follow(site, SOFTWARE, "Running a cron job on only one machine", machine=3)
     for machine in site.machines:
-        until(lambda machine=machine: "make-report)" in machine.run("journalctl -u cron"), CRON_SECONDS,
+        until(lambda machine=machine: "'make-report')" in machine.run("journalctl -u cron"), CRON_SECONDS,
               f"cron starts the job on {machine.name}")
     site[1].run("rm /etc/cron.d/report")
     for machine in site.machines:
