@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One container with this machine's systemd and the programs of this build. It needs no package and no download,
-because it sees this machine's /usr, read-only. It is a cluster of one node, with the files preset's mount."""
+"""Containers with systemd and the programs of this build, for tests that need no package of etcfs."""
 
+import copy
 import os
+import platform
 import re
 import shutil
 from pathlib import Path
@@ -14,26 +15,44 @@ UNITS = Path(__file__).resolve().parents[2] / "mountd/systemd"
 PLACES = {"bindir": "/opt", "sbindir": "/opt", "sysconfdir": "/etc"}
 SECONDS = 90
 FILES = {"etc/passwd": "root:x:0:0::/root:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n",
-         "etc/group": "root:x:0:\napp:x:998:\nnogroup:x:65534:\n", "etc/machine-id": f"{1:032}\n",
-         "etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files\n", "etc/hosts": "127.0.0.1 localhost\n",
-         "etc/etcfsd.conf": "name = n1\ndata-dir = /var/lib/etcfs\nmount = /etc.d\nreads = available\n"
-                            "copy-to = /var/lib/etcfs-copy\n"}
+         "etc/group": "root:x:0:\napp:x:998:\nnogroup:x:65534:\n",
+         "etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files\n"}
+CONFIG = "name = n1\ndata-dir = /var/lib/etcfs\nmount = /etc.d\nreads = available\ncopy-to = /var/lib/etcfs-copy\n"
+
+
+def copy_libraries(program, root):
+    """Adds the shared libraries that the program needs and the root lacks."""
+    for library in re.findall(r"(/\S+) \(0x", sh(f"ldd {program}")):
+        if not os.path.lexists(target := root / library[1:]):
+            target.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(library, target)
 
 
 class Bare(Site):
-    units = ("etcfs-sync", "'etcfs-reload@*'")
+    """A cluster of one node, with the files preset's mount. It sees this machine's /usr, read-only, and so needs no
+    download. If a subclass names `tools`, it is a new system of this machine's Debian release with those packages."""
 
-    def __init__(self):
-        super().__init__(None, None, 1)
+    tools, units = (), ("etcfs-sync", "'etcfs-reload@*'")
+
+    def __init__(self, count=1):
+        super().__init__(platform.freedesktop_os_release()["VERSION_CODENAME"] if self.tools else None, None, count)
 
     def fill(self, root):
-        sh("mkdir -p usr proc sys run dev root opt etc.d var/lib var/log etc/systemd/system && mkdir -m 1777 tmp && "
-           "for name in bin sbin lib lib64; do ln -s usr/$name $name; done && ln -s /run var/run && "
-           "cp -a /etc/alternatives /etc/ld.so.cache /etc/os-release etc && touch .host-usr", cwd=root)
-        for path, text in FILES.items():
-            save(root / path, text)
+        if self.tools:
+            super().fill(root)
+        else:
+            sh("mkdir -p usr proc sys run dev root opt var/lib var/log etc/systemd/system && mkdir -m 1777 tmp && "
+               "for name in bin sbin lib lib64; do ln -s usr/$name $name; done && ln -s /run var/run && "
+               "cp -a /etc/alternatives /etc/ld.so.cache /etc/os-release etc && touch .host-usr", cwd=root)
+            for path, text in FILES.items():
+                save(root / path, text)
+        save(root / "etc/hosts", "127.0.0.1 localhost\n")
+        save(root / "etc/machine-id", f"{len(self.machines):032}\n")
+        (root / "etc.d").mkdir()
         for program in "etcfsd", "etcfs":
             shutil.copy(BUILDDIR / program, root / "opt")
+            if self.tools:
+                copy_libraries(BUILDDIR / program, root)
         for unit in UNITS.glob("*.service.in"):
             save(root / "etc/systemd/system" / unit.stem, re.sub(r"@(\w+dir)@", lambda at: PLACES[at[1]], load(unit)))
 
@@ -41,11 +60,25 @@ class Bare(Site):
         super().__enter__()
         self.machine = self.machines[0]
         try:
-            self.run("systemctl enable --now etcfsd")
+            self.start_cluster()
         except BaseException as error:
             self.__exit__(type(error))
             raise
         return self
+
+    def start_cluster(self):
+        self.install("/etc/etcfsd.conf", CONFIG)
+        self.run("systemctl enable --now etcfsd")
+
+    @property
+    def name(self):
+        return self.machine.name
+
+    def on(self, number):
+        """The same site, but its commands run on another machine."""
+        other = copy.copy(self)
+        other.machine = self.machines[number - 1]
+        return other
 
     def run(self, command, status=0):
         return self.machine.run(f"PATH=/opt:$PATH; umask 022; {command}", status)

@@ -37,9 +37,10 @@ def need_control_groups():
 
 
 def make_root(suite, package, tools, spares):
-    """An archive with a minimal system of this release of Debian that has the tools, and what the package depends on.
-    The spares are packages that a machine can install later, from SPARES/NAME. The archive is kept for the next run."""
-    depends = sh(f"dpkg-deb --field {package} Depends").split(",")
+    """An archive with a minimal system of this release of Debian that has the tools, and what the package (if any)
+    depends on. The spares are packages that a machine can install later, from SPARES/NAME. The archive is kept for the
+    next run."""
+    depends = sh(f"dpkg-deb --field {package} Depends").split(",") if package else []
     # The only alternative is OpenSSL, whose package name differs between releases. systemd depends on it anyway.
     names = [*tools, *(re.split(r"[ (]", word.strip())[0] for word in depends if "|" not in word)]
     archive = BUILDDIR / "deb" / f"{suite}-{zlib.crc32(' '.join([*names, *spares]).encode()):08x}.tar"

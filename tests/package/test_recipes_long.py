@@ -182,7 +182,7 @@ def every_block_was_run(_):
         PAGE.take(section)
     expect_all_run([PAGE], {"etcfs sync add /etc/keepalived": "tests/sync/test_templates_long.py",
                             **dict.fromkeys(("#!/bin/sh -e", "date +%s", 'echo "ci '), "tests/sync/test_signed.py"),
-                            "etcfs sync add /etc/proxy": "needs podman and an image from a registry"})
+                            "etcfs sync add /etc/proxy": "test_checked_copy_long.py"})
 
 
 CASES = (three_machines_are_a_cluster, after(three_machines_are_a_cluster)(the_tutorial_works_as_written),

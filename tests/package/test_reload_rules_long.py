@@ -11,8 +11,9 @@ import itertools
 
 from bare import Bare
 from containers import need_control_groups
-from lib.harness import expect
+from lib.harness import expect, sh
 from lib.runner import Group, run_groups
+from machines import config_folder
 
 # The service rejects the words `typo` and `crash`, but its check knows only the first.
 LOAD = """#!/bin/sh
@@ -33,8 +34,8 @@ NUMBERS = itertools.count(1)
 
 
 class Way(Bare):
-    def __init__(self, is_copy):
-        super().__init__()
+    def __init__(self, is_copy, count=1):
+        super().__init__(count)
         self.is_copy = is_copy
 
     def fill(self, root):
@@ -43,17 +44,37 @@ class Way(Bare):
         (root / "opt/load").chmod(0o755)
 
 
+class Fleet(Way):
+    """n1 and n2 are members, and n3 is an observer."""
+
+    def __init__(self, is_copy):
+        super().__init__(is_copy, 3)
+
+    def start_cluster(self):
+        for machine in self.machines:  # `etcfs setup` writes to the place for which it was built
+            machine.run(f"mount --bind /etc {config_folder()}")
+        self.run("cd /root && etcfs setup --preset files n1=10.0.0.1 && systemctl enable --now etcfsd && "
+                 "etcfs setup n2=10.0.0.2 && etcfs profile add web /none && etcfs setup --observer web")
+        for number, name in (2, "n2"), (3, "web"):
+            sh(f"mv {self.machine / 'root'}/etcfs-{name}.setup {self.machines[number - 1] / 'root'}")
+            self.on(number).run(f"etcfs setup /root/etcfs-{name}.setup && systemctl enable --now etcfsd")
+
+
 class Service:
-    """A running unit that has been set up in one of the two ways. In its texts, NAME and DIR stand for its own."""
+    """A running unit that has been set up in one of the two ways. In its texts, NAME and DIR stand for its own. Its
+    files are edited on n1, wherever it runs."""
 
     def __init__(self, way, *lines, check="! grep -s typo DIR/conf", restarts=False, options="", is_added=True):
         self.way, self.name = way, f"app{next(NUMBERS)}"
-        self.saved = f"/etc.d/{self.name}"
+        self.saved, self.editor = f"/etc.d/{self.name}", way.on(1)
         self.folder = f"/etc/{self.name}" if way.is_copy else self.saved
         way.install(f"/etc/systemd/system/{self.name}.service",
                     UNIT.format(name=self.name, folder=self.folder, more=self._fill("\n".join(lines))))
-        self.run(f"mkdir -p {self.saved} DIR && echo first | tee {self.saved}/conf >DIR/conf && "
-                 "systemctl enable --now NAME")
+        self.editor.run(f"mkdir {self.saved} && echo first >{self.saved}/conf")
+        if isinstance(way, Fleet):
+            self.editor.run(f"etcfs profile add web /{self.name}")
+            self.wait(f"grep first {self.saved}/conf", "its file has arrived")
+        self.run("mkdir DIR && echo first >DIR/conf && " * way.is_copy + "systemctl enable --now NAME")
         self.wait_loaded("first")
         if is_added:
             self.add(check, restarts, options)
@@ -75,16 +96,17 @@ class Service:
                         f"cd /root; etcfs service add NAME DIR --check '{check}'{' --restart' * restarts}", status)
 
     def save(self, text):
-        self.run(f"echo {text} >{self.saved}/conf")
+        self.editor.run(f"echo {text} >{self.saved}/conf")
 
     def runs(self):
         return self.run("cat /var/log/NAME").split()
 
     def report(self):
-        return " ".join(self.run("etcfs rollout /NAME", None).split())
+        return " ".join(self.editor.run(f"etcfs rollout /{self.name}", None).split())
 
     def wait_state(self, state):
-        self.wait(f"etcfs rollout /NAME | grep -E '^n1 +(sync|watch) .*\\b{state}\\b'", f"its state is {state}")
+        row = f"^(web/)?{self.way.name} +(sync|watch) .*\\b{state}\\b"
+        self.editor.wait(f"etcfs rollout --observers /{self.name} | grep -E '{row}'", f"{self.name} is {state}")
         return self.report()
 
     def wait_loaded(self, text):
@@ -97,11 +119,19 @@ class Service:
         self.wait_state("done")
 
 
-def a_good_save_is_reloaded_once(way):
-    service = Service(way)
+def a_good_save_is_checked_and_reloaded_once(way):
+    service = Service(way, check="! grep -qx second DIR/conf || echo check >>/var/log/NAME")
     before = service.runs()
     service.change("second")
-    expect(service.runs() == [*before, "reload"], service.runs())
+    expect(service.runs() == [*before, "check", "reload"], service.runs())
+
+
+def a_save_on_another_member_is_reloaded_once(fleet):
+    a_good_save_is_checked_and_reloaded_once(fleet.on(2))
+
+
+def an_observer_reloads_once_too(fleet):
+    a_good_save_is_checked_and_reloaded_once(fleet.on(3))
 
 
 def a_typo_is_reported_and_not_reloaded(way):
@@ -229,6 +259,16 @@ def a_check_that_needs_the_callers_shell_causes_a_warning(way):
     expect("warning: the check" not in said, f"an absolute path works: {said}")
 
 
+def a_restored_file_is_newer_than_the_one_that_it_replaces(way):
+    """At a reload, BIND skips a zone whose modification time has not advanced."""
+    service = Service(way)
+    revision = service.run("cat /etc.d/.etcfs/revision").strip()
+    service.change("second")
+    service.run(f"touch -r DIR/conf /run/NAME.time && etcfs restore --yes --at {revision} /NAME")
+    service.wait_loaded("first")
+    service.run("test DIR/conf -nt /run/NAME.time")
+
+
 def a_file_of_the_services_group_arrives_or_the_advice_keeps_it(way):
     service = Service(way)
     service.run(f"umask 027; setpriv --regid app --clear-groups sh -c 'echo secret >{service.saved}/key'")
@@ -277,7 +317,7 @@ def a_boot_reloads_nothing_and_only_a_copy_survives_a_typo(way):
     mistyped.wait_loaded("first")
 
 
-SIDE_BY_SIDE = (a_reload_that_hangs_fails_after_a_minute, a_good_save_is_reloaded_once,
+SIDE_BY_SIDE = (a_reload_that_hangs_fails_after_a_minute, a_good_save_is_checked_and_reloaded_once,
                 a_typo_is_reported_and_not_reloaded, a_typo_that_is_saved_during_the_check_never_reaches_the_service,
                 a_mistake_that_no_check_catches_is_reverted_only_by_a_test, a_failed_reload_is_repeated,
                 a_check_that_fails_for_a_local_reason_is_repeated,
@@ -287,10 +327,13 @@ SIDE_BY_SIDE = (a_reload_that_hangs_fails_after_a_minute, a_good_save_is_reloade
                 a_service_that_rewrites_its_own_file_is_reported_and_left_alone,
                 a_second_directory_does_not_silently_end_the_first,
                 a_check_that_needs_the_callers_shell_causes_a_warning,
+                a_restored_file_is_newer_than_the_one_that_it_replaces,
                 a_file_of_the_services_group_arrives_or_the_advice_keeps_it,
                 a_directory_can_be_empty_and_the_service_can_be_installed_later)
+GROUPS = ((Way, SIDE_BY_SIDE), (Way, [a_boot_reloads_nothing_and_only_a_copy_survives_a_typo]),
+          (Fleet, [a_save_on_another_member_is_reloaded_once, an_observer_reloads_once_too]))
 
 if __name__ == "__main__":
-    run_groups(*(Group(Way(label == "sync"), *cases, label=label, jobs=3) for label in ("watcher", "sync")
-                 for cases in (SIDE_BY_SIDE, [a_boot_reloads_nothing_and_only_a_copy_survives_a_typo])),
+    run_groups(*(Group(site(label == "sync"), *cases, label=label, jobs=3) for label in ("watcher", "sync")
+                 for site, cases in GROUPS),
                needs=["systemctl", "ip", "nsenter", "unshare"], prepare=need_control_groups)

@@ -74,13 +74,14 @@ def _expect_no_pull(server, installed, what):
 def a_pull_installs_no_unsigned_change_although_the_installed_files_fail_too(site):
     saved = site[1] / "sites"
     with _machines(site) as (ci, server):
-        ci.sh(f"mkdir {saved}; echo unsigned >{saved}/a.conf")
+        ci.sh(f"mkdir {saved}")
         server.sh(f"mkdir sites; cd $ROOT; {SET_UP}", status=None)
+        ci.sh(f"echo unsigned >{saved}/a.conf")
         _expect_no_pull(server, None, "on a new server")
         _deploy(ci, "first")
         server.sync("pull --yes /etc/sites")
-        ci.sh(f"echo unsigned >{saved}/a.conf")
         server.sh("ssh-keygen -q -t ed25519 -N '' -f $ROOT/new; echo ci $(cat $ROOT/new.pub) >deploy-signers")
+        _deploy(ci, "signed with the old key")
         _expect_no_pull(server, "first\n", "after a change of the key")
         server.sh("rm $ROOT/bin/check-signed")
         _expect_no_pull(server, "first\n", "without the script")
