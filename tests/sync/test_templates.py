@@ -76,7 +76,7 @@ def a_machines_values_are_not_published(site):
         expect(f"etcfs edit {KEY}" in a.sync(f"push {FILE}", status=1), "push is refused, with the command to use")
         expect("-priority 150\n+priority 200\n" in a.sync("diff", status=1), "diff compares rendered files")
         edit(a, FILE, "s/150/200/")
-        a.wait_same()
+        a.settle().wait_same()  # Until the service has seen that both sides agree, another edit would be a conflict.
         a.sh("echo peer 10.0.0.1 >>app/conf")
         a.wait_held(FILE, "own name or address")
         a.sync(f"push {FILE}")
