@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/file.h"
 #include "base/proto.h"
 
 enum {
@@ -55,16 +56,12 @@ static bool local_is_same(const struct stat *before, const struct stat *after)
 
 /* *ret_stat is that of the content: another file may have taken the name since the directory was read, and perhaps
  * fewer users may read it. */
-static enum cli_exit local_read_content(const struct walk_file *from, size_t size_max, struct arena *arena,
+static enum cli_exit local_read_content(const char *path, int fd, size_t size_max, struct arena *arena,
                                         struct stat *ret_stat, ProtobufCBinaryData *ret_content)
 {
 	AUTO_BUFFER struct buffer content;
 	buffer_init(&content, size_max);
-	const char *path = from->path;
 	struct stat before, after;
-	int fd = openat(from->directory, from->leaf, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-	if (fd < 0)
-		return local_fail(path);
 	enum cli_exit status = fstat(fd, &before) != 0 ? local_fail(path) : EXIT_OK;
 	if (status == EXIT_OK && !S_ISREG(before.st_mode))
 		status = command_fail(
@@ -83,7 +80,6 @@ static enum cli_exit local_read_content(const struct walk_file *from, size_t siz
 			status = local_fail(path);
 		is_same = status == EXIT_OK && local_is_same(&before, &after);
 	}
-	close(fd);
 	if (status != EXIT_OK)
 		return status;
 	*ret_stat = after;
@@ -111,8 +107,12 @@ enum cli_exit local_read_file(const struct walk_file *from, enum local_detail de
 	etcfs__control__apply_file__init(file);
 	file->name = proto_data(arena_dup(arena, from->name));
 	file->has_twin = from->has_twin;
-	if (S_ISREG(mode))
-		status = local_read_content(from, size_max, arena, &now.stat, &file->value);
+	AUTO_FD int fd =
+	    S_ISREG(mode) ? openat(from->directory, from->leaf, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK) : -1;
+	if (S_ISREG(mode) && fd < 0)
+		status = local_fail(from->path);
+	else if (S_ISREG(mode))
+		status = local_read_content(from->path, fd, size_max, arena, &now.stat, &file->value);
 	else if (S_ISLNK(mode))
 		status = local_read_link(from, arena, &file->value);
 	else if (!S_ISDIR(mode) && detail == LOCAL_PLAIN)
@@ -121,7 +121,7 @@ enum cli_exit local_read_file(const struct walk_file *from, enum local_detail de
 		                      from->path);
 	file->mode = now.stat.st_mode;
 	if (status == EXIT_OK && detail == LOCAL_ARCHIVE)
-		status = local_archive(&now, arena, file);
+		status = local_archive(&now, fd, arena, file);
 	*ret_file = file;
 	return status;
 }

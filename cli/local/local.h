@@ -21,8 +21,8 @@ Etcfs__Control__ApplyFile *local_name(const struct walk_file *from, struct arena
 Etcfs__Control__ApplyFile *local_dup(const Etcfs__Control__ApplyFile *file, struct arena *arena);
 /* The bytes that the file takes in a request. */
 size_t local_size(const Etcfs__Control__ApplyFile *file);
-/* Adds owner, times and attributes. */
-enum cli_exit local_archive(const struct walk_file *from, struct arena *arena,
+/* Adds owner, times and attributes. `fd` is the open file, or -1 to look it up by name. */
+enum cli_exit local_archive(const struct walk_file *from, int fd, struct arena *arena,
                             Etcfs__Control__ApplyFile *file) MUST_USE;
 
 /* Reads a file, or a directory with everything below it, in the order of the resulting keys. With request->archive,

@@ -42,11 +42,11 @@ static enum cli_exit archive_fail(const char *path)
 	return command_fail(EXIT_FAILED, "cannot read the extended attributes of %s: %s", path, strerror(errno));
 }
 
-static enum cli_exit archive_xattr(const char *path, const char *place, const char *name, struct arena *arena,
+static enum cli_exit archive_xattr(const char *path, int fd, const char *place, const char *name, struct arena *arena,
                                    Etcfs__Control__ApplyFile *file)
 {
 	uint8_t value[ARCHIVE_NAMES_BYTES_MAX];
-	ssize_t size = lgetxattr(place, name, value, sizeof value);
+	ssize_t size = fd >= 0 ? fgetxattr(fd, name, value, sizeof value) : lgetxattr(place, name, value, sizeof value);
 	if (size < 0)
 		return errno == ENODATA ? EXIT_OK : archive_fail(path); /* removed in the meantime */
 	Etcfs__Control__Xattr *xattr = arena_take(arena, sizeof *xattr);
@@ -61,19 +61,20 @@ static enum cli_exit archive_xattr(const char *path, const char *place, const ch
 }
 
 /* A rescue shell may have no /proc. */
-static enum cli_exit archive_xattrs(const struct walk_file *from, struct arena *arena, Etcfs__Control__ApplyFile *file)
+static enum cli_exit archive_xattrs(const struct walk_file *from, int fd, struct arena *arena,
+                                    Etcfs__Control__ApplyFile *file)
 {
 	AUTO_ARENA struct arena scratch = {0};
-	bool is_open = from->directory != AT_FDCWD && access("/proc/self/fd", F_OK) == 0;
-	const char *path = from->path, *place = is_open ? metadata_path(from->directory, from->leaf, &scratch) : path;
+	bool uses_proc = fd < 0 && from->directory != AT_FDCWD && access("/proc/self/fd", F_OK) == 0;
+	const char *path = from->path, *place = uses_proc ? metadata_path(from->directory, from->leaf, &scratch) : path;
 	char names[ARCHIVE_NAMES_BYTES_MAX];
-	ssize_t size = llistxattr(place, names, sizeof names);
+	ssize_t size = fd >= 0 ? flistxattr(fd, names, sizeof names) : llistxattr(place, names, sizeof names);
 	enum cli_exit status = EXIT_OK;
 	if (size < 0)
 		return errno == EOPNOTSUPP ? EXIT_OK : archive_fail(path);
 	for (const char *name = names; name < names + size && status == EXIT_OK; name += strlen(name) + 1)
 		if (archive_is_kept(name))
-			status = archive_xattr(path, place, name, arena, file);
+			status = archive_xattr(path, fd, place, name, arena, file);
 	if (file->n_xattrs > 1)
 		qsort(file->xattrs, file->n_xattrs, sizeof *file->xattrs, archive_order);
 	return status;
@@ -86,7 +87,7 @@ static int64_t archive_time(struct timespec time)
 	return time.tv_sec * (int64_t)CLOCK_NS_PER_S + time.tv_nsec;
 }
 
-enum cli_exit local_archive(const struct walk_file *from, struct arena *arena, Etcfs__Control__ApplyFile *file)
+enum cli_exit local_archive(const struct walk_file *from, int fd, struct arena *arena, Etcfs__Control__ApplyFile *file)
 {
 	const struct stat *stat = &from->stat;
 	file->uid = stat->st_uid;
@@ -94,5 +95,5 @@ enum cli_exit local_archive(const struct walk_file *from, struct arena *arena, E
 	file->device = stat->st_rdev;
 	file->accessed_ns = archive_time(stat->st_atim);
 	file->modified_ns = archive_time(stat->st_mtim);
-	return archive_xattrs(from, arena, file);
+	return archive_xattrs(from, fd, arena, file);
 }

@@ -72,7 +72,7 @@ static enum cli_exit work_attributes(struct work *work, const struct walk_file *
 	etcfs__control__apply_file__init(shown);
 	shown->name = proto_data(arena_dup(work->arena, file->name));
 	shown->mode = file->stat.st_mode;
-	return local_archive(file, work->arena, shown);
+	return local_archive(file, -1, work->arena, shown);
 }
 
 /* ---- before the command ---- */
