@@ -20,7 +20,6 @@ from figures import Table, by_turns, per_second, ratio, resident_mib
 from lib.cluster import SteadyCluster
 from lib.crowd import running_seconds
 from lib.harness import expect, save, sh, until
-from lib.restarts import restart
 from sides import LEADER, Ours, measured, settle, turns
 
 SAVES_A_DAY = (100, 1000)
@@ -158,9 +157,11 @@ def _counted_bytes(node):
 
 def _idle_percent(cluster):
     """For its first minutes, a member that has joined counts the whole history as recent, which its status does not
-    show. After a reload, the status tells when the measuring has ended."""
+    show. After a new start, the status tells when the measuring has ended. A reload could slow down the puts that are
+    measured next: if the daemon cannot inspect some process, it has to assume that this one watches the kept mount."""
     for node in cluster:
-        restart(node)
+        node.stop()
+        node.start().wait_ready()
     time.sleep(SCRUB_SECONDS)
     for node in cluster:
         expect(_counted_bytes(node) != 0, f"{node.name} has counted its history")
