@@ -22,10 +22,17 @@ def _expect_policy(machine, paths):
     expect(said == "", said)
 
 
+def _expect_fast_form(machine):
+    """If the policy refused a step of that form, the daemon would fall back to the slower one, and still work."""
+    shown = machine.sh("findmnt --noheadings --types fuse.etcfs --output FSROOT /etc.d")
+    expect(shown == "/top\n", f"the mount shows the child of the FUSE root: {shown}")
+
+
 def a_node_starts(machine):
     expect(machine.sh("getenforce") == "Enforcing\n", "SELinux is enforcing")
     machine.sh("cd /root; etcfs setup guest=127.0.0.1; systemctl start etcfsd")
     expect(_types(machine, "/etc.d") == ["fusefs_t"], "the mount has the usual type of FUSE")
+    _expect_fast_form(machine)
 
 
 @after(a_node_starts)
@@ -105,6 +112,7 @@ def the_mount_and_its_copy_take_a_context(machine):
     machine.sh(f"echo selinux-context = {CONTEXT} >>{CONFIG}; systemctl reload etcfsd")
     machine.wait("journalctl -u etcfsd | grep mount_label_unchanged")
     machine.sh("systemctl stop etcfsd; systemctl start etcfsd; echo 1 >/etc.d/new")
+    _expect_fast_form(machine)
     expect_context()
     machine.sh("exec 3</etc.d/new; systemctl reload etcfsd; cat <&3\n"
                "mount -o remount,ro /etc.d; mount -o remount,rw /etc.d")
