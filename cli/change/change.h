@@ -65,7 +65,7 @@ struct change {
 	struct change_result result;
 	int64_t planned_at;
 	int64_t past_revision; /* If it is set, `files` is empty, and the files come from this revision. */
-	bool is_partial;       /* The change is too large to keep in memory, so `result` has only its beginning. */
+	bool is_partial;       /* The change needs several revisions, and `result` may have only its beginning. */
 };
 
 /* The request must be complete, and is lent as long as the change is used. The owner of an apply's new files is the

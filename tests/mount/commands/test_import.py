@@ -90,15 +90,33 @@ def a_tree_that_needs_a_second_request_is_imported(cluster):
             part = Path(folder, f"d{number // 1000:02}")
             part.mkdir(exist_ok=True)
             (part / f"f{number}").write_text(f"{number}", encoding="ascii")
+        sh(f"mv d16/f{REQUEST_FILES + 1} d16/z && ln -f d16/z d00/f1", cwd=folder)
         command = f"'{BUILDDIR}/etcfs' --data-dir {n1.data} import {folder} --to /second"
         said = sh(f"{command} --check true", status=1)
         expect("cannot run --check" in said and not os.path.exists(n1 / "second"), f"no check is skipped:\n{said}")
         said = sh(command, env={"GLIBC_TUNABLES": "glibc.malloc.mmap_threshold=4096"})
         expect("need several revisions" in said, f"it warns that the change is not atomic:\n{said}")
+        _check_only_one_revision(n1, folder, f"{command} --check true")
     names = [name for name in n1.etcfs("ls", "--recursive", "/second").split() if not name.endswith("/")]
     expect(len(names) == REQUEST_FILES + 100, f"{len(names)} files were imported")
     expect(load(n1 / f"second/d16/f{REQUEST_FILES}") == f"{REQUEST_FILES}", "a file near the boundary is intact")
     n1.etcfs("del", "--recursive", "/second")
+
+
+def _check_only_one_revision(n1, folder, command):
+    """The two directories are in different requests, and d00/f1 is another name of d16/z."""
+    def append(names):
+        sh(f"for name in {names}; do echo >> $name; done", cwd=folder)
+
+    before = now(n1)
+    append("d00/f2 d00/f3")
+    sh(command)
+    expect(now(n1) == before + 1, "changes within one request are checked, and are one revision")
+    for names in "d00/f1", "d00/f2 d16/f16480":
+        append(names)
+        said = sh(command, status=1)
+        expect("cannot run --check" in said and now(n1) == before + 1, f"{names} would take two revisions:\n{said}")
+        sh(f"cp --preserve=timestamps '{n1 / 'second/d00/f1'}' d00/f1", cwd=folder)
 
 
 def _import_many(n1, many, again):
