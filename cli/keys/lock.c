@@ -149,5 +149,5 @@ const struct command cmd_lock = {
             "\n"
             "Examples\n"
             "  etcfs lock /etc.d/backup.lock 'backup && rotate'\n"
-            "  etcfs lock --once 30m /etc.d/cron/report 'make-report'\n",
+            "  etcfs lock --once 30m /etc.d/locks/report 'make-report'\n",
 };
