@@ -18,7 +18,7 @@ def repeating(call):
         try:
             return call(*arguments)
         except OSError as error:
-            if error.errno != errno.EIO:
+            if error.errno != errno.ECONNABORTED:
                 raise
         return call(*arguments)
     return call if KERNEL_RESENDS else repeated
