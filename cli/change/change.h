@@ -65,7 +65,8 @@ struct change {
 	struct change_result result;
 	int64_t planned_at;
 	int64_t past_revision; /* If it is set, `files` is empty, and the files come from this revision. */
-	bool is_partial;       /* The change needs several revisions, and `result` may have only its beginning. */
+	bool is_stepwise;      /* The change needs several revisions. */
+	bool is_partial;       /* It needs several, and `result` lacks a part of it, so it cannot be checked. */
 };
 
 /* The request must be complete, and is lent as long as the change is used. The owner of an apply's new files is the

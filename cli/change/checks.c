@@ -218,6 +218,8 @@ enum cli_exit change_run_checks(const struct plan *plan)
 		             "some of them before the others");
 		return EXIT_OK;
 	}
+	if (plan->change->is_stepwise)
+		command_warn("the changes need several revisions, so services may see some of them before the others");
 	if (invocation->checks[0] != NULL)
 		return checks_run_given(plan);
 	return plan->count == 0 || invocation->dry_run || !change_knows_paths(invocation) ? EXIT_OK

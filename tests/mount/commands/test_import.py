@@ -96,27 +96,31 @@ def a_tree_that_needs_a_second_request_is_imported(cluster):
         expect("cannot run --check" in said and not os.path.exists(n1 / "second"), f"no check is skipped:\n{said}")
         said = sh(command, env={"GLIBC_TUNABLES": "glibc.malloc.mmap_threshold=4096"})
         expect("need several revisions" in said, f"it warns that the change is not atomic:\n{said}")
-        _check_only_one_revision(n1, folder, f"{command} --check true")
+        _check_small_changes(n1, folder, command)
     names = [name for name in n1.etcfs("ls", "--recursive", "/second").split() if not name.endswith("/")]
     expect(len(names) == REQUEST_FILES + 100, f"{len(names)} files were imported")
     expect(load(n1 / f"second/d16/f{REQUEST_FILES}") == f"{REQUEST_FILES}", "a file near the boundary is intact")
     n1.etcfs("del", "--recursive", "/second")
 
 
-def _check_only_one_revision(n1, folder, command):
+def _check_small_changes(n1, folder, command):
     """The two directories are in different requests, and d00/f1 is another name of d16/z."""
-    def append(names):
-        sh(f"for name in {names}; do echo >> $name; done", cwd=folder)
+    def append(word, names):
+        sh(f"for name in {names}; do echo {word} >> $name; done", cwd=folder)
 
-    before = now(n1)
-    append("d00/f2 d00/f3")
-    sh(command)
-    expect(now(n1) == before + 1, "changes within one request are checked, and are one revision")
-    for names in "d00/f1", "d00/f2 d16/f16480":
-        append(names)
-        said = sh(command, status=1)
-        expect("cannot run --check" in said and now(n1) == before + 1, f"{names} would take two revisions:\n{said}")
-        sh(f"cp --preserve=timestamps '{n1 / 'second/d00/f1'}' d00/f1", cwd=folder)
+    before, apart = now(n1), "d00/f2 d16/f16480"
+    append("near", "d00/f2 d00/f3")
+    said = sh(f"{command} --check true")
+    expect(now(n1) == before + 1 and "several revisions" not in said, f"one request is one revision:\n{said}")
+    append("apart", apart)
+    has_both = f'cd "{n1 / "second"}" && test $(grep -l apart {apart} | wc -l) = 2'
+    said = sh(f"{command} --check '{has_both} && echo saw $((1 + 1)) && false'", status=1)
+    expect("saw 2" in said and now(n1) == before + 1, f"a check sees both changes, and refuses them:\n{said}")
+    said = sh(f"{command} --check '{has_both}'")
+    expect(now(n1) == before + 3 and "need several revisions" in said, f"it warns that they are not atomic:\n{said}")
+    append("linked", "d00/f1")
+    said = sh(f"{command} --check true", status=1)
+    expect("cannot run --check" in said and now(n1) == before + 3, f"the plan lacks the link's other name:\n{said}")
 
 
 def _import_many(n1, many, again):
