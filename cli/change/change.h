@@ -64,9 +64,9 @@ struct change {
 	/* The plan sets these. */
 	struct change_result result;
 	int64_t planned_at;
-	int64_t past_revision; /* If it is set, `files` is empty, and the files come from this revision. */
-	bool is_stepwise;      /* The change needs several revisions. */
-	bool is_partial;       /* It needs several, and `result` lacks a part of it, so it cannot be checked. */
+	int64_t past_revision;     /* If it is set, `files` is empty, and the files come from this revision. */
+	bool is_stepwise;          /* The change needs several revisions. */
+	const char *why_unchecked; /* If it is set, `result` lacks a part of the change, so checks cannot run. */
 };
 
 /* The request must be complete, and is lent as long as the change is used. The owner of an apply's new files is the

@@ -209,17 +209,17 @@ static enum cli_exit checks_run_of_machine(const struct plan *plan)
 enum cli_exit change_run_checks(const struct plan *plan)
 {
 	const struct invocation *invocation = plan->change->invocation;
-	if (plan->change->is_partial && invocation->checks[0] != NULL)
+	const char *why_unchecked = plan->change->why_unchecked;
+	if (why_unchecked != NULL && invocation->checks[0] != NULL)
 		return command_fail(EXIT_FAILED,
-		                    "cannot run --check, because the changes do not fit into one revision; "
-		                    "choose a smaller directory, or omit the option");
-	if (plan->change->is_partial) {
-		command_warn("the changes need several revisions, so they are not checked, and services may see "
-		             "some of them before the others");
-		return EXIT_OK;
-	}
+		                    "cannot run --check, because %s; choose a smaller directory, or omit the option",
+		                    why_unchecked);
 	if (plan->change->is_stepwise)
 		command_warn("the changes need several revisions, so services may see some of them before the others");
+	if (why_unchecked != NULL) {
+		command_warn("the changes are not checked, because %s", why_unchecked);
+		return EXIT_OK;
+	}
 	if (invocation->checks[0] != NULL)
 		return checks_run_given(plan);
 	return plan->count == 0 || invocation->dry_run || !change_knows_paths(invocation) ? EXIT_OK

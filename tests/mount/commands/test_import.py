@@ -95,7 +95,8 @@ def a_tree_that_needs_a_second_request_is_imported(cluster):
         said = sh(f"{command} --check true", status=1)
         expect("cannot run --check" in said and not os.path.exists(n1 / "second"), f"no check is skipped:\n{said}")
         said = sh(command, env={"GLIBC_TUNABLES": "glibc.malloc.mmap_threshold=4096"})
-        expect("need several revisions" in said, f"it warns that the change is not atomic:\n{said}")
+        expect("need several revisions" in said and "not checked, because the changed files are too many" in said,
+               f"it warns that the change is neither atomic nor checked:\n{said}")
         _check_small_changes(n1, folder, command)
     names = [name for name in n1.etcfs("ls", "--recursive", "/second").split() if not name.endswith("/")]
     expect(len(names) == REQUEST_FILES + 100, f"{len(names)} files were imported")
@@ -120,7 +121,8 @@ def _check_small_changes(n1, folder, command):
     expect(now(n1) == before + 3 and "need several revisions" in said, f"it warns that they are not atomic:\n{said}")
     append("linked", "d00/f1")
     said = sh(f"{command} --check true", status=1)
-    expect("cannot run --check" in said and now(n1) == before + 3, f"the plan lacks the link's other name:\n{said}")
+    expect("cannot run --check, because the hard links d00/f1 and d16/z" in said and now(n1) == before + 3,
+           f"a check would see the old content under the second name:\n{said}")
 
 
 def _import_many(n1, many, again):
