@@ -113,6 +113,7 @@ def a_booting_machine_gets_time(site):
         a.settle().sh("etcfs rollout plan /app --stages 1,all --bake 1h")
         save(site[1] / "app/main", "better\n")
         _wait_logged(a, "sync_tested")
+        _wait_row(a, "done", "")  # Sync logs the result before it saves it, and would repeat the test after the reboot.
         a.reboot().sh("touch $ROOT/down")
         _wait_row(a.serve(), "waiting", "booting")
         a.sh("rm $ROOT/down")

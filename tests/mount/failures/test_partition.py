@@ -84,6 +84,8 @@ def a_leader_that_only_receives_is_replaced(cluster):
 
 
 def the_leader_reports_a_broken_link_between_its_followers(cluster):
+    for node in cluster:  # A link that an earlier case has cut may still be reconnecting.
+        wait_ended(node, "voter_down")
     leader, (one, other) = cluster.leader(), cluster.followers()
     cluster.part(one, other)
     for silent, listener in (one, other), (other, one):
