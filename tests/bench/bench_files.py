@@ -29,6 +29,7 @@ PROJECT_FILES, TREE_FILES = 1000, 300
 MODES = {"etcfs": {}, "`--read-leases=false`": {"read_leases": "false"}, "`--reads=local`": {"reads": "local"}}
 AT_LEADER, AS_ROOT = "etcfs, at the leader", "etcfs, as root"
 READ_SECONDS, LEASE_PAUSE_SECONDS = 0.2, 0.02
+READ_FILE = "d00/f0000.conf"
 LARGE_FILES, LARGE_BYTES = 4, 15 << 20
 _numbers = itertools.count()
 
@@ -149,7 +150,9 @@ def reads(options):
             seconds_of(f"cp -r {project} . && chmod 755 ..", volume.mount, prefix=volume.prefix)
             rows[f"{gluster.version()}, replica 3"] = volume.mount / "project", volume.prefix
         for folder, prefix in rows.values():
-            seconds_of(f"mkdir ../saved && chown -R {SERVICE}: . ../saved", folder, prefix=prefix)
+            # A service rarely owns its configuration, and the kernel checks the ACL for everybody but the owner.
+            seconds_of(f"mkdir ../saved && chown -R {SERVICE}: . ../saved && chown root: {READ_FILE}", folder,
+                       prefix=prefix)
         time.sleep(OUTDATED_SECONDS)  # and git distrusts an index of the same second as the files
         for name, (folder, prefix) in rows.items():
             rows[name] = folder, (*prefix, *AS_SERVICE)
@@ -170,7 +173,7 @@ def reads(options):
 def _read(folder, prefix):
     """The cells of a row. The commands and the first stat begin when all read leases have ended. The kernel keeps
     the names of directories for a minute, and the other rows can take longer, so each turn walks the tree first."""
-    file = folder / "d00/f0000.conf"
+    file = folder / READ_FILE
     seconds_of(f"ls -lR > /dev/null; {GIT} status > /dev/null", folder, prefix=prefix)
     cells = [load(kind, file, 1, READ_SECONDS, prefix)["p50_us"] for kind in ("stat", "read")]
     time.sleep(CACHE_SECONDS)
