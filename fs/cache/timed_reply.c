@@ -6,8 +6,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include <linux/fuse.h>
-
 #include "base/clock.h"
 
 #define TIMED_REPLY_SIGNAL (SIGRTMIN + 1)
@@ -71,11 +69,11 @@ void timed_reply_attr(fuse_req_t req, const struct stat *stat, uint64_t until_ns
 		timed_reply_set(0);
 }
 
-void timed_reply_guard(const struct iovec *iov, int count)
+void timed_reply_guard(struct timed_reply_message *message, size_t size)
 {
-	if (!own.is_answering || count != 2 || iov[1].iov_len != sizeof(struct fuse_attr_out))
+	if (!own.is_answering || size != sizeof *message)
 		return;
-	own.answer = iov[1].iov_base;
+	own.answer = &message->body;
 	if (own.is_late)
 		timed_reply_void(0);
 }

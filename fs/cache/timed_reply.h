@@ -8,15 +8,23 @@
 
 #include <stdint.h>
 #include <sys/stat.h>
-#include <sys/uio.h>
+
+#include <linux/fuse.h>
 
 #include "fs/helper/helper.h"
+
+/* An answer with attributes, as the kernel reads it. */
+struct timed_reply_message {
+	struct fuse_out_header header;
+	struct fuse_attr_out body;
+};
 
 /* For a thread that tolerates the signal at any time. Its timer then stays set after an answer, which saves two system
  * calls for each further answer under the same lease. */
 void timed_reply_keep_timer(void);
 void timed_reply_attr(fuse_req_t req, const struct stat *stat, uint64_t until_ns);
-/* Call it with each message to the kernel, just before it is written. */
-void timed_reply_guard(const struct iovec *iov, int count);
+/* Call it just before a message is written to the kernel, and pass the memory that is written, not a copy of it.
+ * Messages other than the answer of timed_reply_attr() are left alone. */
+void timed_reply_guard(struct timed_reply_message *message, size_t size);
 /* Call it right after that. */
 void timed_reply_written(void);

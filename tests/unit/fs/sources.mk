@@ -19,8 +19,8 @@ FS_QUICK_TESTS = \
 	tests/unit/fs/call/test_errno \
 	tests/unit/fs/state/test_inbox \
 	tests/unit/fs/state/test_last_nodes \
+	tests/unit/fs/mount/test_message \
 	tests/unit/fs/mount/test_solo \
-	tests/unit/fs/cache/test_timed_reply \
 	tests/unit/fs/state/test_writing \
 	tests/unit/fs/stage/test_commit_failure \
 	tests/unit/fs/stage/test_working_copy \
@@ -36,6 +36,7 @@ FS_QUICK_TESTS = \
 	tests/unit/fs/test_space \
 	tests/unit/fs/test_stage \
 	tests/unit/fs/test_stage_many \
+	tests/unit/fs/test_timed_reply \
 	tests/unit/fs/test_takeover
 FS_TESTS = tests/unit/fs/test_pages
 check_PROGRAMS += $(FS_QUICK_TESTS) $(FS_TESTS)
@@ -68,10 +69,11 @@ tests_unit_fs_state_test_inbox_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_state_test_inbox_LDADD = $(FS_STATE_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_state_test_last_nodes_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_state_test_last_nodes_LDADD = $(FS_STATE_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_mount_test_message_LDADD = $(FS_MOUNT_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_mount_test_solo_LDADD = $(FS_MOUNT_LIBS) $(FS_TEST_GROUND)
-tests_unit_fs_cache_test_timed_reply_CPPFLAGS = $(FS_TEST_CPPFLAGS)
-tests_unit_fs_cache_test_timed_reply_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fuse_reply_attr
-tests_unit_fs_cache_test_timed_reply_LDADD = $(FS_CACHE_LIBS) $(FS_TEST_GROUND)
+tests_unit_fs_test_timed_reply_CPPFLAGS = $(FS_TEST_CPPFLAGS)
+tests_unit_fs_test_timed_reply_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fuse_reply_attr,--wrap=syscall
+tests_unit_fs_test_timed_reply_LDADD = $(FS_MOUNT_LIBS) $(FS_TEST_GROUND)
 tests_unit_fs_state_test_writing_CPPFLAGS = $(FS_TEST_CPPFLAGS)
 tests_unit_fs_state_test_writing_LDADD = $(FS_STATE_LIBS) $(FS_TEST_GROUND)
 

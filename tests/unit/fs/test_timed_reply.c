@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The test takes the place of libfuse, and is held up at each step of an answer. */
+/* The test takes the place of libfuse and the kernel, and is held up at each step of an answer. */
 #include "fs/cache/timed_reply.h"
 
 #include <poll.h>
-
-#include <linux/fuse.h>
+#include <sys/syscall.h>
 
 #include "base/clock.h"
+#include "fs/mount/message.h"
 #include "tests/unit/unit.h"
 
 enum { SOON_MS = 50, LATE_MS = 3600 * 1000 };
@@ -20,20 +20,28 @@ static void wait_past_the_end(void)
 		poll(NULL, 0, 1);
 }
 
+/* The only system call that is made this way is the write of the answer. */
+long fake_write(long number, int fd, const struct timed_reply_message *message, size_t size) __asm__("__wrap_syscall");
+long fake_write(long number, int fd, const struct timed_reply_message *message, size_t size)
+{
+	assert_int_equal(number, SYS_write);
+	if (held_up == BEFORE_THE_WRITE)
+		wait_past_the_end();
+	valid_ns = message->body.attr_valid * CLOCK_NS_PER_S + message->body.attr_valid_nsec;
+	return (long)size;
+}
+
 int fake_reply_attr(fuse_req_t req, const struct stat *stat, double seconds) __asm__("__wrap_fuse_reply_attr");
 int fake_reply_attr(fuse_req_t req, const struct stat *stat, double seconds)
 {
 	uint64_t ns = (uint64_t)(seconds * CLOCK_NS_PER_S);
 	struct fuse_attr_out out = {.attr_valid = ns / CLOCK_NS_PER_S,
 	                            .attr_valid_nsec = (uint32_t)(ns % CLOCK_NS_PER_S)};
-	const struct iovec iov[2] = {{0}, {&out, sizeof out}};
+	struct fuse_out_header header = {0};
+	const struct iovec iov[2] = {{&header, sizeof header}, {&out, sizeof out}};
 	if (held_up == BEFORE_THE_GUARD)
 		wait_past_the_end();
-	timed_reply_guard(iov, 2);
-	if (held_up == BEFORE_THE_WRITE)
-		wait_past_the_end();
-	valid_ns = out.attr_valid * CLOCK_NS_PER_S + out.attr_valid_nsec;
-	timed_reply_written();
+	assert_int_equal(message_write(-1, iov, 2), sizeof header + sizeof out);
 	return 0;
 }
 
