@@ -13,7 +13,7 @@
 
 #include "fs/helper/helper.h"
 
-/* An answer with attributes, as the kernel reads it. */
+/* The layout of an answer to GETATTR, as it is written to /dev/fuse. */
 struct timed_reply_message {
 	struct fuse_out_header header;
 	struct fuse_attr_out body;

@@ -8,5 +8,6 @@
  * the parts of a message up to this size are joined first. */
 enum { MESSAGE_JOINED_BYTES_MAX = 1024 };
 
-/* Works like writev(2), and enforces the deadline of a timed reply (fs/cache/timed_reply.h). ON_ANY_THREAD */
+/* Works like writev(2). If the message lets the kernel cache attributes under a read lease, and the lease ends before
+ * the write, their cache time is set to 0 (fs/cache/timed_reply.h). ON_ANY_THREAD */
 ssize_t message_write(int fd, const struct iovec *parts, int count);
