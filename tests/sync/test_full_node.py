@@ -27,12 +27,15 @@ def _on_small_disk(node, filesystem=TMPFS):
 
 
 def _leave(node, free_bytes):
-    """Fills the disk until users have so much space left."""
-    with open(node.data / "ballast", "ab") as ballast:
+    """Fills the disk until users have so much space left. The daemon allocates space in the background. If it does so
+    just after the measurement, the ballast no longer fits, so the free space is measured again."""
+    def fill():
         disk = os.statvfs(node.data)
         excess = disk.f_bavail * disk.f_frsize - free_bytes
-        if excess > 0:
-            os.posix_fallocate(ballast.fileno(), ballast.tell(), excess)
+        with open(node.data / "ballast", "ab") as ballast:
+            return excess <= 0 or not errno_of(os.posix_fallocate, ballast.fileno(), ballast.tell(), excess)
+
+    until(fill, ARRIVAL_SECONDS, "the ballast fits on the disk")
 
 
 @contextlib.contextmanager
