@@ -22,6 +22,7 @@ def _on_small_disk(node, filesystem=TMPFS):
     sh(f"set -- '{node.data}'; {filesystem}")
     try:
         yield node
+        node.stop()  # A running daemon would fail as soon as it opened a file on the unmounted disk.
     finally:
         sh(f"umount -l '{node.data}'")
 
