@@ -50,7 +50,6 @@ enum bug {
 	BUG_EXCLUDED_FILE_CREATED,     /* a put that creates an excluded file counts as overwriting it */
 	BUG_EXCLUDED_FROM_EARLIER_LEASES, /* an exclusion also counts for leases that were granted without it */
 	BUG_EXCLUSION_ENDS_BEHIND,        /* a file is covered again before the holder has applied its changes */
-	BUG_EXCLUSIONS_FOR_OLD_MEMBERS,   /* a member that does not understand exclusions gets leases with them */
 	BUG_SUSPENSION_IGNORED,           /* a holder uses a lease that its own change has suspended */
 	BUG_SUSPENDED_KEY_CACHED,         /* caches are not told about a suspension */
 	BUG_SUSPENSION_WITHOUT_PARENT,    /* a change of a directory suspends only that directory's own lease */

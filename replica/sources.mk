@@ -10,6 +10,7 @@ libreplica_peer_a_SOURCES = \
 	replica/peer/outage.c replica/peer/outage.h \
 	replica/peer/peer_channel.c replica/peer/peer_channel.h \
 	replica/peer/peer_client.c replica/peer/peer_client.h \
+	replica/peer/outdated.c \
 	replica/peer/receiver.c \
 	replica/peer/route.c replica/peer/route.h \
 	replica/peer/security.c replica/peer/security.h \

@@ -143,7 +143,11 @@ static enum err config_mount(struct option_set *set, struct config *config, stru
 {
 	size_t kind;
 	uint64_t file_bytes;
-	TRY(config_choice(set, OPTION_READS, FS_READS_NAMES, &kind, problem));
+	/* Configuration files of earlier releases may have the mode `open`, which is now the default mode. */
+	if (strcasecmp(option_text(set, OPTION_READS), "open") == 0)
+		kind = FS_READS_LINEARIZABLE;
+	else
+		TRY(config_choice(set, OPTION_READS, FS_READS_NAMES, &kind, problem));
 	config->reads = (enum fs_reads)kind;
 	config->has_read_leases = option_is_true(set, OPTION_READ_LEASES);
 	TRY(config_ms(set, OPTION_READ_TIMEOUT, &config->read_timeout_ms, problem));

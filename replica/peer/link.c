@@ -439,6 +439,7 @@ static enum err link_judge_answer(struct link *link, struct bytes body)
 		transport->options.judged(transport->options.argument, envelope->hello);
 	if (verdict != TRANSPORT_WELCOME || envelope->hello->verdict != TRANSPORT_WELCOME)
 		return ERR_WRONG_MEMBER;
+	outdated_note_hello(transport, envelope->hello);
 	receiver_set_peer(&link->receiver, envelope->hello);
 	return ERR_OK;
 }

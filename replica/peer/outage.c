@@ -2,6 +2,7 @@
 #include "replica/peer/outage.h"
 
 #include "base/lineage.h"
+#include "base/release.h"
 #include "replica/peer/stream.h"
 
 enum { OUTAGE_QUIET_MS = 3000 };
@@ -15,6 +16,10 @@ static const struct refusal outage_silent = {
     "there is no response at its peer URL",
     "check that its machine and its daemon are running, then check the network and firewalls"};
 
+const struct refusal outage_outdated = {
+    "its etcfs is older than " RELEASE_OLDEST_PEER ", so this node ignores it",
+    "install this release on all members, stop etcfsd on all of them, and then start it on all; no data is lost (see "
+    "docs/upgrade.md)"};
 const struct refusal outage_newer_cluster = {"it belongs to a new cluster now, because 'etcfs recover' was run there",
                                              "set up this machine again as a new member of that cluster"};
 const struct refusal outage_older_cluster = {

@@ -22,6 +22,8 @@ struct outage {
 /* The peer has answered, but for a cluster that continues this one, that this one continues, or for any other. */
 extern const struct refusal outage_newer_cluster, outage_older_cluster, outage_other_cluster;
 const struct refusal *outage_of_cluster(uint64_t own, uint64_t theirs);
+/* The peer has answered, but its release is too old. See outdated.c. */
+extern const struct refusal outage_outdated;
 
 /* Whether the network is that reason, and not TLS or a certificate. The refusal may be NULL. */
 bool outage_is_network(const struct refusal *refusal);

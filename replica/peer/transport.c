@@ -317,6 +317,8 @@ static bool transport_sends_back(struct transport *transport, uint64_t peer)
 
 enum err transport_send(struct transport *transport, uint64_t peer, struct bytes frame)
 {
+	if (outdated_is_peer(transport, peer))
+		return ERR_UNREACHABLE;
 	struct link *link = transport_link(transport, peer);
 	enum err err = link != NULL ? link_send(link, frame) : ERR_UNREACHABLE;
 	if (err == ERR_UNREACHABLE && transport_sends_back(transport, peer))
@@ -385,6 +387,8 @@ const struct refusal *transport_trouble(struct transport *transport, uint64_t pe
 	    "address"};
 	if (transport->options.dials_late && atomic_load(&transport->port_count) == 0)
 		return &no_port;
+	if (outdated_is_peer(transport, peer))
+		return &outage_outdated;
 	struct link *link = transport_link(transport, peer);
 	return link != NULL ? link_trouble(link) : NULL;
 }

@@ -233,7 +233,6 @@ struct read_leases holding_ask(struct holding *holding, uint64_t now_ms, struct 
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&holding->mutex);
 	atomic_store(&holding->wants, false);
 	asking.request.ask = (struct read_lease_ask){holding->nonce, ++holding->asked, now_ms, holding->round_trip_ms};
-	asking.request.accepts_exclusions = true;
 	directory_table_sweep(&holding->exclusions, exclusion_ends, &now_ms);
 	if (holding->is_closed)
 		return asking.request;

@@ -64,9 +64,8 @@ struct read_leases {
 	struct read_lease_ask ask;
 	struct read_lease *leases;
 	size_t count;
-	bool accepts_exclusions; /* in a request; false for versions before 0.4.0 */
-	bool is_withheld;        /* in an answer: this member gets no leases at present, whatever it asks for */
-	struct bytes *excluded;  /* in an answer: the keys of the files that these leases do not cover */
+	bool is_withheld;       /* in an answer: this member gets no leases at present, whatever it asks for */
+	struct bytes *excluded; /* in an answer: the keys of the files that these leases do not cover */
 	size_t excluded_count;
 };
 

@@ -66,7 +66,6 @@ static const struct {
     {BUG_EXCLUDED_FILE_CREATED, "excluded-file-created"},
     {BUG_EXCLUDED_FROM_EARLIER_LEASES, "excluded-from-earlier-leases"},
     {BUG_EXCLUSION_ENDS_BEHIND, "exclusion-ends-behind"},
-    {BUG_EXCLUSIONS_FOR_OLD_MEMBERS, "exclusions-for-old-members"},
     {BUG_SUSPENSION_IGNORED, "suspension-ignored"},
     {BUG_SUSPENDED_KEY_CACHED, "suspended-key-cached"},
     {BUG_SUSPENSION_WITHOUT_PARENT, "suspension-without-parent"},

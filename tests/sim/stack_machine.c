@@ -164,7 +164,7 @@ static struct replica_options machine_options(const struct machine *machine, str
 	    .value_bytes_max = 1 << 20,
 	    .memory_bytes = MACHINE_MEMORY_BYTES,
 	    .snapshot_catchup_entries = machines.plan.catchup_entries,
-	    .version = "0",
+	    .version = ETCFS_VERSION,
 	    .version_max = machine_version_max(machine),
 	    .join_url = machine->joins ? machine_at(1)->url : NULL,
 	};

@@ -87,7 +87,7 @@ static struct {
 	uint64_t wanted; /* the directories that are read in this run, as bits */
 	uint64_t calls_until_us, cut_until_us;
 	unsigned cut_node, savers; /* the nodes up to this one save */
-	unsigned old_node, burst;  /* the steps that are left */
+	unsigned burst;            /* the steps that are left */
 	unsigned changer;          /* the node whose change has ended last */
 	uint64_t written_us;
 	unsigned starved_node;
@@ -126,23 +126,11 @@ struct read_leases wrap_holding_ask(struct holding *holding, uint64_t now_ms,
 struct read_leases wrap_holding_ask(struct holding *holding, uint64_t now_ms, struct arena *arena)
 {
 	struct read_leases request = real_holding_ask(holding, now_ms, arena);
-	request.accepts_exclusions &= world_node() != reads.old_node;
 	for (size_t i = 0; i < request.count; i++) {
-		request.leases[i].is_subtree &= world_node() != reads.old_node;
 		if (request.leases[i].is_subtree)
 			counters_add(COUNTER_READ_LEASE_SUBTREE);
 	}
 	return request;
-}
-
-void real_holding_exclude(struct holding *holding, const struct read_leases *answer,
-                          uint64_t now_ms) __asm__("__real_holding_exclude");
-void wrap_holding_exclude(struct holding *holding, const struct read_leases *answer,
-                          uint64_t now_ms) __asm__("__wrap_holding_exclude");
-void wrap_holding_exclude(struct holding *holding, const struct read_leases *answer, uint64_t now_ms)
-{
-	if (world_node() != reads.old_node)
-		real_holding_exclude(holding, answer, now_ms);
 }
 
 void reads_opened(unsigned node, struct replica *replica)
@@ -571,7 +559,6 @@ void reads_begin(void)
 	if (reads.is_busy) {
 		reads.is_far = world_below(2) == 0;
 		reads.skims = reads.is_far && world_below(3) != 0;
-		reads.old_node = (unsigned)world_below(WORLD_NODES_MAX);
 		reads.burst = READS_BURST_MAX;
 		reads.starves = !reads.skims && world_seed % 2 == 0;
 		world_plan(WORLD_READS, 0, 0, reads.skims ? READS_WRITE : READS_BURST, NULL);

@@ -54,7 +54,7 @@ struct replica_options cluster_options(struct cluster *cluster, size_t node)
 	    .value_bytes_max = 1 << 20,
 	    .memory_bytes = 16 << 20,
 	    .snapshot_catchup_entries = cluster->catchup_entries,
-	    .version = "0",
+	    .version = cluster->releases[node] ?: ETCFS_VERSION,
 	    .version_max = cluster->knows[node],
 	};
 }

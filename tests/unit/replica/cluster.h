@@ -15,6 +15,7 @@ struct cluster {
 	struct replica_peer peers[CLUSTER_MAX];
 	struct replica *nodes[CLUSTER_MAX]; /* NULL: not running */
 	unsigned knows[CLUSTER_MAX];        /* replica_options.version_max */
+	const char *releases[CLUSTER_MAX];  /* replica_options.version; NULL: this release */
 	bool joins;                         /* the others join the first one */
 };
 

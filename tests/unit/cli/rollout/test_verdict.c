@@ -88,7 +88,7 @@ static void a_store_must_have_applied_the_change(void **state)
 	assert_string_equal(judge_machine(&machine, "/app"), "done");
 	report.trouble = (char *)"its state differs";
 	assert_string_equal(judge_machine(&machine, "/app"), "silent");
-	assert_string_equal(judge_machine(&(Etcfs__Control__Machine){.is_old = true}, "/app"), "silent");
+	assert_string_equal(judge_machine(&(Etcfs__Control__Machine){.report = NULL}, "/app"), "silent");
 }
 
 int main(void)

@@ -164,8 +164,7 @@ static void older_programs_are_named_in_the_order_of_people(void **state)
 	site_init(&site, 3);
 	site.members[4].version = "0.2.10";
 	site.members[3].knows = 9;
-	site.members[1].vitals.is_known = false;
-	assert_findings(&site, "WARN versions n2, WARN versions n4, WARN versions n10");
+	assert_findings(&site, "WARN versions n4, WARN versions n10");
 }
 
 static void a_working_schedule_may_be_slower_than_weekly(void **state)

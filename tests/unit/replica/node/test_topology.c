@@ -21,7 +21,7 @@ static int given_a_learner(void **state)
 		members[i].id = i + 1;
 		seats[i] = (struct raft_member){.id = i + 1, .voter = i < VOTERS};
 	}
-	report = (struct report){.member = 7, .knows_digests = true, .valid_until_ns = UINT64_MAX};
+	report = (struct report){.member = 7, .valid_until_ns = UINT64_MAX};
 	topology = (struct topology){0};
 	facts = (struct topology_facts){
 	    .self = SELF, .leader = 1, .config = &config, .members = &list, .reports = &report, .report_count = 1};
@@ -54,21 +54,6 @@ static void a_voter_dials_all_until_a_while_after_its_demotion(void **state)
 	assert_int_equal(dialled_after(1), VOTERS);
 }
 
-static void an_old_learner_is_dialled_while_it_runs(void **state)
-{
-	report.knows_digests = false;
-	assert_int_equal(dialled_after(0), VOTERS + 1);
-	assert_true(topology_dials(&topology, report.member));
-	report.valid_until_ns = 0;
-	assert_int_equal(dialled_after(TOPOLOGY_LINGER_MS), VOTERS);
-}
-
-static void all_are_dialled_while_a_voter_is_old(void **state)
-{
-	report = (struct report){.member = 2};
-	assert_int_equal(dialled_after(0), MEMBERS);
-}
-
 static void without_a_leader_all_are_probed_three_at_a_time(void **state)
 {
 	bool was_dialled[MEMBERS + 1] = {0};
@@ -97,8 +82,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup(a_learner_dials_the_voters_and_its_leader, given_a_learner),
 	    cmocka_unit_test_setup(a_voter_dials_all_until_a_while_after_its_demotion, given_a_learner),
-	    cmocka_unit_test_setup(an_old_learner_is_dialled_while_it_runs, given_a_learner),
-	    cmocka_unit_test_setup(all_are_dialled_while_a_voter_is_old, given_a_learner),
 	    cmocka_unit_test_setup(without_a_leader_all_are_probed_three_at_a_time, given_a_learner),
 	    cmocka_unit_test_setup(without_a_leader_that_of_another_member_is_dialled, given_a_learner),
 	};

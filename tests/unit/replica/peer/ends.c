@@ -110,6 +110,7 @@ void end_open_as(struct end *end, uint64_t id, uint64_t cluster, uint64_t incarn
 	                                    .member = id,
 	                                    .incarnation = incarnation,
 	                                    .election_timeout_ms = end->election_timeout_ms,
+	                                    .release = end->release ?: ETCFS_VERSION,
 	                                    .name = "test",
 	                                    .listen_url = end->url,
 	                                    .security = security_of(files, !end->only_tls),
@@ -188,6 +189,7 @@ void hello_of_2(struct buffer *buffer)
 	Peer__Hello hello = PEER__HELLO__INIT;
 	hello.magic = TRANSPORT_MAGIC;
 	hello.version = TRANSPORT_PROTOCOL;
+	hello.release = (char *)ETCFS_VERSION;
 	hello.cluster = envelope.cluster = CLUSTER;
 	hello.from = envelope.from = 2;
 	hello.to = envelope.to = 1;

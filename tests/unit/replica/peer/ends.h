@@ -32,6 +32,7 @@ struct end {
 	atomic_uint hellos; /* that it has said or answered with */
 	/* Its verdict on others, and the verdicts of others on it. */
 	_Atomic enum transport_verdict verdict;
+	const char *release; /* NULL: this one */
 	atomic_uint judged[TRANSPORT_NOT_COVERED + 1];
 	atomic_bool deaf;   /* refuses to hear messages */
 	atomic_bool takes;  /* the frames, so that it is lent threads */

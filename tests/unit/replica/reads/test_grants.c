@@ -54,7 +54,7 @@ static uint64_t ask_as(uint64_t member, struct read_lease_ask ask, const char *d
 static uint64_t ask_from(uint64_t member, uint64_t round_trip_ms, const char *directory, bool is_subtree)
 {
 	const struct read_lease_ask ask = {.nonce = NONCE, .number = ++asks, .round_trip_ms = round_trip_ms};
-	return give(member, (struct read_leases){.ask = ask, .accepts_exclusions = true},
+	return give(member, (struct read_leases){.ask = ask},
 	            (struct read_lease){.directory = bytes_of_string(directory), .is_subtree = is_subtree});
 }
 

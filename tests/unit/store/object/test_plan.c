@@ -426,20 +426,6 @@ static void a_rename_does_not_undo_a_chmod_that_comes_between(void **state)
 	assert_false(apply(world, &rename));
 }
 
-static void an_exchange_sets_no_attr_while_older_members_would_refuse_it(void **state)
-{
-	struct world *world = *state;
-	make(world, "/", "a", NOTE_CREATE);
-	make(world, "/", "b", NOTE_CREATE);
-	for (enum kv_cluster_version version = KV_CLUSTER_USERS; version <= KV_CLUSTER_KEPT; version++) {
-		struct plan plan = planned(world);
-		plan.version = version;
-		assert_int_equal(rename_at(world, &plan, AT("/", "a"), AT("/", "b"), PLAN_EXCHANGE), VERDICT_GO);
-		assert_int_equal(plan.ops[0].move.set_attr, version == KV_CLUSTER_KEPT);
-		assert_int_equal(plan.ops[0].move.other_attr.size != 0, version == KV_CLUSTER_KEPT);
-	}
-}
-
 /* ---- change ---- */
 
 static void what_somebody_else_changed_is_not_overwritten(void **state)
@@ -641,7 +627,6 @@ int main(void)
 	    CASE(nothing_is_renamed_into_itself),
 	    CASE(a_file_and_a_directory_change_places),
 	    CASE(a_rename_does_not_undo_a_chmod_that_comes_between),
-	    CASE(an_exchange_sets_no_attr_while_older_members_would_refuse_it),
 	    CASE(what_somebody_else_changed_is_not_overwritten),
 	    CASE(the_attributes_of_an_implied_directory_get_a_marker),
 	    CASE(only_other_permissions_close_a_key_to_clients),
