@@ -33,6 +33,24 @@
   changed_when: false
   check_mode: false
 
+- name: Find out which release is running
+  ansible.builtin.shell: |
+    "{{ etcfs_running_program }}" --version 2>/dev/null | cut -d ' ' -f 2
+  register: etcfs_release
+  changed_when: false
+  check_mode: false
+
+# An upgraded or new node would ignore such a member, and the full stop interrupts every program that uses the mount.
+- name: Refuse to upgrade a release that is too old
+  ansible.builtin.assert:
+    that: not etcfs_release.stdout or etcfs_release.stdout is version(etcfs_oldest_peer, '>=')
+    fail_msg: >-
+      {{ inventory_hostname }} runs etcfs {{ etcfs_release.stdout }}, but the role can upgrade only
+      {{ etcfs_oldest_peer }} or later. Install the package on all hosts, stop etcfsd on all of them, start it on all,
+      and then run the playbook again. No data is lost. See "Upgrading from an older release" in docs/upgrade.md.
+    quiet: true
+  any_errors_fatal: true
+
 # The unit is enabled only after the daemon has started, so an enabled unit without data means that the data was lost.
 # If the package was removed, there is no unit to ask, so the role assumes that it was enabled.
 - name: Find out whether the host is already a node

@@ -25,7 +25,6 @@
     - name: Check the cluster after the upgrade
       ansible.builtin.import_tasks: healthy.yml
 
-    # Version 0.4.0 can crash while it hands over. The package then waits until systemd has started the new daemon.
     - name: Check whether the upgrade has kept the mount
       ansible.builtin.command: etcfs status --json
       register: etcfs_upgraded

@@ -18,8 +18,12 @@ etcfs_test_installed: >-
   {% else %}
   rpm -q "$(rpm -qp {{ etcfs_copy }})"
   {% endif %}
+etcfs_test_running: test "{{ etcfs_running_program }}" -ef /usr/sbin/etcfsd
 # The main process can be a supervisor, so its child decides. See running_program() in packaging/maintainer.sh.
-etcfs_test_running: >-
-  (main=$(systemctl show --property MainPID --value etcfsd);
+etcfs_running_program: >-
+  $(main=$(systemctl show --property MainPID --value etcfsd);
   child=$(cut -d ' ' -f 1 "/proc/$main/task/$main/children" 2>/dev/null);
-  test "/proc/${child:-$main}/exe" -ef /usr/sbin/etcfsd)
+  echo "/proc/${child:-$main}/exe")
+
+# The same as RELEASE_OLDEST_PEER in base/release.h.
+etcfs_oldest_peer: 0.8.0
