@@ -3,6 +3,7 @@
 
 import fcntl
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -43,6 +44,16 @@ def programs(commit=FIRST):
         if not all((folder / name).exists() for name in PROGRAMS):
             _build(commit, folder)
     return folder
+
+
+def outdated(program):
+    """The bytes of one of our programs, changed so that it claims a release that is too old for this one."""
+    binary = Path(program).read_bytes()
+    for path, pattern in ("configure.ac", r"AC_INIT\(\[etcfs], \[([^]]+)"), ("base/release.h", r'OLDEST_PEER "(.*)"'):
+        release = re.search(pattern.encode(), (SOURCE / path).read_bytes())[1]
+        binary = binary.replace(release + b"\0", b"0.7.0".ljust(len(release) + 1, b"\0"))
+        binary = binary.replace(release + b"\n", b"0.7.0".ljust(len(release)) + b"\n")
+    return binary
 
 
 def build_all():

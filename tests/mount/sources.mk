@@ -128,6 +128,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/health/test_environment.py \
 	tests/mount/health/test_old_mount.py \
 	tests/mount/health/test_machine_findings.py \
+	tests/mount/health/test_outdated.py \
 	tests/mount/members/test_learners.py \
 	tests/mount/members/test_renewal.py \
 	tests/mount/observers/test_census_limits.py \

@@ -4,6 +4,7 @@ PACKAGE_TESTS = \
 	tests/package/test_files.py \
 	tests/package/test_help.py \
 	tests/package/test_recipes.py \
+	tests/package/test_scripts.py \
 	tests/package/test_setup.py \
 	tests/package/test_unit.py \
 	tests/package/test_working_directory.py

@@ -127,7 +127,7 @@ def a_reinstallation_starts_the_enabled_units(_):
         script = (TOP / "packaging/maintainer.sh").read_text().replace("/etc/", f"{folder}/")
         (folder / "script").write_text(script + """
             has_systemd() { true; }
-            systemctl() { case $1 in show) echo inactive ;; *start) echo "started $2" ;; esac; }
+            systemctl() { case $1 in show) echo inactive ;; --no-block) echo "started $3" ;; esac; }
             after_install 1.0 upgrade""")
         said = sh("mkdir -p systemd/system && cd systemd/system && mkdir a.target.wants etcfs-reload@off.service.d && "
                   "touch a.target.wants/etcfs-reload@web.service && sh -e ../../script", cwd=folder)

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Members that know different cluster versions are updated one after another. */
-#include <stdatomic.h>
+/* Members that know different cluster versions are updated one after another, and releases that are too old are
+ * ignored. */
+#include <string.h>
 
 #include "base/clock.h"
+#include "base/release.h"
+#include "replica/finding.h"
 #include "tests/unit/replica/cluster.h"
 #include "tests/unit/unit.h"
 
@@ -69,20 +72,6 @@ static void update(struct cluster *cluster, size_t node)
 	cluster_leader(cluster);
 }
 
-static void note_answer(void *argument, const struct replica_change_outcome *outcome)
-{
-	atomic_store((atomic_int *)argument, outcome->err == ERR_OK ? 1 : -1);
-}
-
-static void remove_member(struct cluster *cluster, size_t by, uint64_t id)
-{
-	atomic_int answer = 0;
-	struct replica_change change = {.kind = REPLICA_REMOVE, .id = id};
-	assert_int_equal(replica_change(cluster->nodes[by], &change, cluster_soon(), note_answer, &answer), ERR_OK);
-	WAIT_FOR(atomic_load(&answer) != 0);
-	assert_int_equal(atomic_load(&answer), 1);
-}
-
 /* The first version that the node shows. */
 static unsigned first_version(struct replica *replica)
 {
@@ -123,17 +112,6 @@ static void an_older_initial_member_that_comes_later_is_refused(void **state)
 	assert_int_equal(first_version(cluster->nodes[2]), KV_CLUSTER_NEWEST);
 }
 
-/* Either of the two may lead. */
-static void a_founder_takes_the_version_of_an_older_one(void **state)
-{
-	struct cluster *cluster = *state;
-	cluster->knows[0] = KV_CLUSTER_USERS;
-	cluster_start(cluster, 0);
-	cluster_start(cluster, 1);
-	assert_int_equal(first_version(cluster->nodes[0]), KV_CLUSTER_USERS);
-	assert_int_equal(first_version(cluster->nodes[1]), KV_CLUSTER_USERS);
-}
-
 static void it_is_raised_when_the_last_member_is_updated(void **state)
 {
 	struct cluster *cluster = *state;
@@ -151,20 +129,78 @@ static void it_is_raised_when_the_last_member_is_updated(void **state)
 	assert_int_equal(cluster_get(cluster->nodes[2], "/a"), 1);
 }
 
-static void who_is_silent_holds_it_back_until_it_is_removed(void **state)
+static void a_silent_member_does_not_hold_back_the_least_version(void **state)
 {
 	struct cluster *cluster = *state;
-	begin(cluster, 0, KV_CLUSTER_LINKS, KV_CLUSTER_LINKS);
-	wait_for_version(cluster->nodes[0], KV_CLUSTER_LINKS);
-	update(cluster, 1);
-	uint64_t third = status_of(cluster->nodes[2]).member_id;
-	cluster_stop(cluster, 2);
+	begin(cluster, KV_CLUSTER_LINKS, KV_CLUSTER_LINKS, KV_CLUSTER_LINKS);
+	for (size_t i = 0; i < 3; i++)
+		wait_for_version(cluster->nodes[i], KV_CLUSTER_LINKS);
+	for (size_t i = 0; i < 3; i++)
+		cluster_stop(cluster, i);
+	cluster->knows[0] = cluster->knows[1] = 0;
+	cluster_start(cluster, 0);
+	cluster_start(cluster, 1);
+	wait_for_version(cluster->nodes[0], KV_CLUSTER_LEAST);
+	wait_for_version(cluster->nodes[1], KV_CLUSTER_LEAST);
+}
+
+static struct findings findings_at(struct replica *replica)
+{
+	struct replica_status status = status_of(replica);
+	return findings_of(&status, &arena);
+}
+
+static bool blames_the_release(struct replica *replica)
+{
+	const struct findings findings = findings_at(replica);
+	return findings.level == FINDING_ERROR && strcmp(findings.all[0].name, "versions") == 0 &&
+	       strstr(findings.all[0].remedy, "stop etcfsd on all") != NULL;
+}
+
+static void a_node_among_outdated_members_yields_and_says_why(void **state)
+{
+	struct cluster *cluster = *state;
+	int64_t revision = 0;
+	begin(cluster, 0, 0, 0);
+	for (size_t i = 0; i < 3; i++)
+		cluster_stop(cluster, i);
+	cluster->releases[0] = "0.7.0";
+	cluster_start(cluster, 0);
+	cluster_start(cluster, 1);
+	WAIT_FOR(blames_the_release(cluster->nodes[1]));
+	const struct findings findings = findings_at(cluster->nodes[1]);
+	assert_string_equal(findings.all[0].member, "n1");
+	assert_string_equal(findings.all[1].name, "no_quorum");
+	assert_string_equal(findings.all[1].remedy, findings.all[0].remedy);
+	cluster_stop(cluster, 0);
+	cluster->releases[0] = RELEASE_OLDEST_PEER;
+	cluster_start(cluster, 0);
 	cluster_leader(cluster);
-	wait_until_held_by(cluster->nodes[0], 4);
-	assert_int_equal(status_of(cluster->nodes[0]).cluster_version, KV_CLUSTER_LINKS);
-	remove_member(cluster, 0, third);
-	wait_for_version(cluster->nodes[0], KV_CLUSTER_NEWEST);
-	wait_for_version(cluster->nodes[1], KV_CLUSTER_NEWEST);
+	assert_int_equal(cluster_put(cluster->nodes[1], "/a", "1", &revision), ERR_OK);
+	assert_false(blames_the_release(cluster->nodes[1]));
+}
+
+/* It would exit if it got a verdict on its version, or the entry that raises the version. */
+static void an_outdated_member_survives_the_raise_by_the_others(void **state)
+{
+	struct cluster *cluster = *state;
+	int64_t revision = 0;
+	begin(cluster, KV_CLUSTER_LINKS, KV_CLUSTER_LINKS, KV_CLUSTER_LINKS);
+	for (size_t i = 0; i < 3; i++)
+		wait_for_version(cluster->nodes[i], KV_CLUSTER_LINKS);
+	for (size_t i = 0; i < 3; i++)
+		cluster_stop(cluster, i);
+	cluster->knows[0] = cluster->knows[1] = 0;
+	cluster->releases[2] = "0.1.0";
+	cluster_start_all(cluster);
+	wait_for_version(cluster->nodes[0], KV_CLUSTER_LEAST);
+	cluster_stop(cluster, 0); /* so that it is greeted again, now with the newer version */
+	cluster_start(cluster, 0);
+	WAIT_FOR(blames_the_release(cluster->nodes[0]) && status_of(cluster->nodes[0]).has_quorum);
+	assert_int_equal(cluster_put(cluster->nodes[0], "/a", "1", &revision), ERR_OK);
+	assert_int_equal(replica_verdict(cluster->nodes[2]), ERR_OK);
+	assert_int_equal(status_of(cluster->nodes[2]).cluster_version, KV_CLUSTER_LINKS);
+	assert_false(status_of(cluster->nodes[2]).has_quorum);
 }
 
 static void an_older_program_is_refused_once_it_is_raised(void **state)
@@ -206,9 +242,10 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    TEST(a_majority_founds_a_cluster_with_the_newest_version),
 	    TEST(an_older_initial_member_that_comes_later_is_refused),
-	    TEST(a_founder_takes_the_version_of_an_older_one),
 	    TEST(it_is_raised_when_the_last_member_is_updated),
-	    TEST(who_is_silent_holds_it_back_until_it_is_removed),
+	    TEST(a_silent_member_does_not_hold_back_the_least_version),
+	    TEST(a_node_among_outdated_members_yields_and_says_why),
+	    TEST(an_outdated_member_survives_the_raise_by_the_others),
 	    TEST(an_older_program_is_refused_once_it_is_raised),
 	    TEST(an_older_program_is_not_let_in),
 	};

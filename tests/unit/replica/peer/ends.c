@@ -37,6 +37,8 @@ int ends_forget(void **state)
 static bool end_received(void *argument, struct arena *arena, Peer__Envelope *envelope)
 {
 	struct end *end = argument;
+	if (envelope->body_case == PEER__ENVELOPE__BODY_STATUS)
+		return false;
 	assert_int_equal(envelope->body_case, PEER__ENVELOPE__BODY_FORWARD);
 	if (envelope->forward->attempt <= atomic_load(&end->last))
 		atomic_store(&end->disorder, true);
@@ -110,6 +112,7 @@ void end_open_as(struct end *end, uint64_t id, uint64_t cluster, uint64_t incarn
 	                                    .member = id,
 	                                    .incarnation = incarnation,
 	                                    .election_timeout_ms = end->election_timeout_ms,
+	                                    .knows = end->knows,
 	                                    .release = end->release ?: ETCFS_VERSION,
 	                                    .name = "test",
 	                                    .listen_url = end->url,

@@ -10,6 +10,10 @@
 #include <unistd.h>
 
 #include "base/buffer.h"
+#include "base/proto.h"
+#include "base/release.h"
+#include "replica/peer/outage.h"
+#include "store/cluster_version.h"
 #include "tests/unit/replica/peer/ends.h"
 #include "tests/unit/unit.h"
 
@@ -265,25 +269,73 @@ static void a_node_may_stop_when_it_has_just_connected(void **state)
 	end_close(&one);
 }
 
-/* Members of earlier versions do not know these messages, and would close the connection. */
-static void nothing_is_sent_to_who_does_not_hear(void **state)
+static bool end_ignores(struct end *end, struct end *peer)
 {
-	enum { LATER_MS = 1500 }; /* after the outgoing direction is given up */
-	struct end one = {0}, older = {.id = 2};
+	return transport_trouble(end->transport, peer->id) == &outage_outdated;
+}
+
+static void end_send_status(struct end *from, struct end *to, const char *release)
+{
 	AUTO_BUFFER struct buffer buffer;
 	buffer_init(&buffer, 4096);
-	int listener = deaf_listener(older.url, 8);
-	end_open(&one, 1);
-	assert_int_equal(transport_peer(one.transport, 2, "older", older.url), ERR_OK);
-	int fd = stranger_dial(&one);
-	hello_of_2(&buffer);
-	assert_int_equal(send(fd, buffer.data, buffer.size, 0), buffer.size);
-	assert_true(recv(fd, buffer.data, buffer.size, 0) > 0); /* the answer */
-	poll(NULL, 0, LATER_MS);
-	assert_int_equal(end_send(&one, &older, 1, 10), ERR_UNREACHABLE);
+	Peer__Status status = {.base = PROTO_BASE(peer__status), .version = (char *)release};
+	Peer__Envelope envelope = {.base = PROTO_BASE(peer__envelope),
+	                           .cluster = CLUSTER,
+	                           .from = from->id,
+	                           .to = to->id,
+	                           .body_case = PEER__ENVELOPE__BODY_STATUS,
+	                           .status = &status};
+	assert_int_equal(frame_pack(&envelope, &buffer), ERR_OK);
+	assert_int_equal(transport_send(from->transport, to->id, buffer_bytes(&buffer)), ERR_OK);
+	transport_flush(from->transport);
+}
+
+static void ends_connect(struct end *one, struct end *other)
+{
+	end_open(one, 1);
+	end_open(other, 2);
+	assert_int_equal(transport_peer(one->transport, 2, "other", other->url), ERR_OK);
+	assert_int_equal(transport_peer(other->transport, 1, "one", one->url), ERR_OK);
+	WAIT_FOR(transport_is_up(one->transport, 2) && transport_is_up(other->transport, 1));
+}
+
+static void an_outdated_peer_is_welcomed_and_then_ignored(void **state)
+{
+	static const char *const releases[] = {"0.7.0", "" /* and it knows no cluster version */};
+	for (size_t at = 0; at < sizeof releases / sizeof *releases; at++) {
+		struct end one = {.verdict = TRANSPORT_TOO_OLD}, older = {.release = releases[at]};
+		ends_connect(&one, &older);
+		assert_int_equal(atomic_load(&older.judged[TRANSPORT_TOO_OLD]), 0);
+		assert_true(end_ignores(&one, &older));
+		assert_int_equal(end_send(&one, &older, 1, 10), ERR_UNREACHABLE);
+		end_close(&one);
+		end_close(&older);
+	}
+}
+
+/* COMPAT 0.8.0: its hello names no release. */
+static void the_status_decides_if_the_hello_does_not(void **state)
+{
+	struct end one = {0}, other = {.release = "", .knows = KV_CLUSTER_LEAST};
+	ends_connect(&one, &other);
+	assert_int_equal(end_send(&other, &one, 1, 10), ERR_OK);
+	end_send_status(&other, &one, "0.7.0");
+	WAIT_FOR(end_ignores(&one, &other));
+	assert_int_equal(atomic_load(&one.received), 1);
+	end_close(&other);
+	WAIT_FOR(!transport_is_up(one.transport, 2));
+	end_open_as(&other, 2, CLUSTER, 2);
+	transport_start(other.transport);
+	assert_int_equal(transport_peer(other.transport, 1, "one", one.url), ERR_OK);
+	WAIT_FOR(transport_is_up(other.transport, 1));
+	assert_int_equal(end_send(&other, &one, 5, 10), ERR_OK); /* A new connection does not make it current. */
+	end_send_status(&other, &one, RELEASE_OLDEST_PEER);
+	assert_int_equal(end_send(&other, &one, 2, 10), ERR_OK);
+	transport_flush(other.transport);
+	WAIT_FOR(atomic_load(&one.last) == 2);
+	assert_false(atomic_load(&one.disorder) || end_ignores(&one, &other));
 	end_close(&one);
-	close(fd);
-	close(listener);
+	end_close(&other);
 }
 
 static void strangers_who_talk_nonsense_are_hung_up_on(void **state)
@@ -535,7 +587,8 @@ int main(void)
 	    cmocka_unit_test(who_has_started_elsewhere_is_dialled_anew),
 	    cmocka_unit_test(who_cannot_dial_sends_where_it_was_dialled),
 	    cmocka_unit_test(a_node_may_stop_when_it_has_just_connected),
-	    cmocka_unit_test(nothing_is_sent_to_who_does_not_hear),
+	    cmocka_unit_test(an_outdated_peer_is_welcomed_and_then_ignored),
+	    cmocka_unit_test(the_status_decides_if_the_hello_does_not),
 	    cmocka_unit_test(strangers_who_talk_nonsense_are_hung_up_on),
 	    cmocka_unit_test(a_long_loan_delays_the_stop_and_nothing_else),
 	    cmocka_unit_test(an_earlier_start_of_a_member_is_refused),
@@ -557,6 +610,8 @@ int main(void)
 	    cmocka_unit_test(who_has_started_elsewhere_is_dialled_anew),
 	    cmocka_unit_test(who_cannot_dial_sends_where_it_was_dialled),
 	    cmocka_unit_test(a_node_may_stop_when_it_has_just_connected),
+	    cmocka_unit_test(an_outdated_peer_is_welcomed_and_then_ignored),
+	    cmocka_unit_test(the_status_decides_if_the_hello_does_not),
 	    cmocka_unit_test(strangers_who_talk_nonsense_are_hung_up_on),
 	    cmocka_unit_test(an_earlier_start_of_a_member_is_refused),
 	    cmocka_unit_test(who_is_turned_away_is_told_why),
