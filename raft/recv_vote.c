@@ -68,11 +68,10 @@ static void raft_ballot_count(struct raft *raft, const struct raft_message *mess
 	raft_tally(raft);
 }
 
-/* A member that answered an earlier candidacy may have heard a leader since then. Members of earlier versions do not
- * send the number of the candidacy. */
+/* A member that answered an earlier candidacy may have heard a leader since then. */
 static bool raft_is_of_candidacy(const struct raft *raft, const struct raft_message *message)
 {
-	return message->read_id == raft->candidacy || message->read_id == 0 || RAFT_HAS_BUG(PRE_VOTE_STALE);
+	return message->read_id == raft->candidacy || RAFT_HAS_BUG(PRE_VOTE_STALE);
 }
 
 void raft_recv_pre_vote_reply(struct raft *raft, const struct raft_message *message)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The thread that drives staged rollouts by the rules of api/rollout/stages.h. Every member reads the plans from its
- * store for the health and the metrics, but only one acts on them: normally the leader. It collects the reports and
+ * store for the health and the metrics, but only one acts on them: the leader. It collects the reports and
  * stores its decisions through the control socket, like any client. If two members act for a moment, only the first
  * decision is stored.
  */

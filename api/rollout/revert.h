@@ -6,7 +6,7 @@
  * Invariants:
  *  1. An edit stays in Plan.reverted until its author changes that file again, or until it is acknowledged.
  *  2. While the list is not empty, the plan has a failure. A reverted failure is acknowledged if, and only if, the list
- *     is empty. So release 0.4.0, which knows only the failure, shows the same state.
+ *     is empty. Plans that release 0.4.0 stored have only the failure.
  */
 #pragma once
 

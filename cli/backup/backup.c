@@ -218,6 +218,7 @@ static enum cli_exit backup_fetch_file(const struct invocation *invocation, stru
 	                                               .history = invocation->history,
 	                                               .etcd = invocation->etcd,
 	                                               .bare = invocation->bare,
+	                                               /* COMPAT 0.8.0: see control.proto. */
 	                                               .knows_version = KV_CLUSTER_NEWEST};
 	struct client client;
 	enum cli_exit status = backup_probe(invocation, arena);

@@ -59,15 +59,10 @@ static enum cli_exit apply_send(struct change *change, enum change_step step)
 	return request_send_files(change, "apply");
 }
 
-/* Old daemons ignore `shown`. `base_revision` protects their files from a removal that nobody has seen, and from a
- * change during the check. */
 static void apply_guard(struct change *change)
 {
 	Etcfs__Control__ApplyRequest *request = change->request;
 	change_guard(change, &request->shown);
-	if (request->base_revision == 0 &&
-	    (change->invocation->checks[0] != NULL || change_count_removed(&change->result) != 0))
-		request->base_revision = change->planned_at;
 }
 
 struct change change_of_apply(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request,

@@ -142,10 +142,7 @@ static enum cli_exit health_ask(const struct invocation *invocation, struct aren
 		status = health_await_connection(invocation, arena, &response);
 	if (status != EXIT_OK)
 		return status;
-	if (response->health == NULL)
-		return command_fail_to(
-		    invocation->problem, EXIT_FAILED,
-		    "this etcfsd is too old to report its health; upgrade it, or run this command on another node");
+	TRY_EXIT(client_check_release(invocation, response->version));
 	*ret_health = *response->health;
 	health_exclude(ret_health, invocation->except);
 	return EXIT_OK;

@@ -594,12 +594,11 @@ static enum cli_exit export_check_request(const struct invocation *invocation, s
 	enum cli_exit status = client_ask(invocation, "status", &request.base, arena, &node);
 	if (status != EXIT_OK)
 		return status;
-	if (node->history != NULL)
-		return export_check_place(invocation->git, client_is_remote(invocation) ? "" : node->mount, arena);
-	return command_fail(EXIT_FAILED, "%s",
-	                    node->observing != NULL
-	                        ? "an observer has only part of the history; run this command on a member"
-	                        : "this node's etcfsd is too old for --git; upgrade and restart it");
+	TRY_EXIT(client_check_release(invocation, node->version));
+	if (node->history == NULL)
+		return command_fail(EXIT_FAILED,
+		                    "an observer has only part of the history; run this command on a member");
+	return export_check_place(invocation->git, client_is_remote(invocation) ? "" : node->mount, arena);
 }
 
 enum cli_exit git_export(const struct invocation *invocation, struct arena *arena)

@@ -27,8 +27,6 @@ static enum cli_exit command_get(const struct invocation *invocation, struct are
 	enum cli_exit status = moment_read_at(invocation, arena, &moment);
 	request.key = keys_argument(invocation, 0);
 	request.when = (char *)moment.when;
-	/* A daemon that is too old to know `when` must fail, and not answer with today's value. */
-	request.revision = moment.when[0] != '\0' ? INT64_MAX : 0;
 	if (status == EXIT_OK && invocation->revision != NULL)
 		status = command_number("--revision", invocation->revision, &request.revision);
 	if (status == EXIT_OK)

@@ -16,7 +16,7 @@ struct staged {
 	uint64_t limit_ms;                    /* for the rollouts that were seen in progress */
 };
 
-/* Reads the plans again. A daemon that is too old has none. */
+/* Reads the plans again. */
 enum cli_exit staged_read(struct staged *staged, const struct invocation *invocation, struct bytes path) MUST_USE;
 /* Looks for the reason and the output of the failure in a report. A later report replaces them, because an observer's
  * report may be older than the failure. */

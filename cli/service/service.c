@@ -379,9 +379,7 @@ static enum cli_exit command_service_starting(const struct invocation *invocatio
 	if (status != EXIT_OK || !command_is_path(node->mount) ||
 	    !followed_find(&reader, bytes_of_string(service.key), &files))
 		return status;
-	enum err err = files.refusal == ERR_OK
-	                   ? services_note_start(service.name, getenv("INVOCATION_ID") ?: "-", files.digest)
-	                   : files.refusal;
+	enum err err = files.refusal == ERR_OK ? services_note_start(service.name, files.digest) : files.refusal;
 	followed_fini(&files);
 	return err == ERR_OK
 	           ? EXIT_OK

@@ -125,13 +125,12 @@ struct shell_result services_check(const char *const *checks, const struct previ
 
 /* ---- the files at a service's start ---- */
 
-enum err services_note_start(const char *name, const char *invocation_id, uint32_t digest)
+enum err services_note_start(const char *name, uint32_t digest)
 {
 	AUTO_ARENA struct arena arena = {0};
 	TRY(file_make_directory(SERVICES_STARTS, S_IRWXU));
 	return file_replace(arena_format(&arena, SERVICES_STARTS "/%s", name),
-	                    bytes_of_string(arena_format(&arena, "%s %08x\n", invocation_id, digest)),
-	                    S_IRUSR | S_IWUSR);
+	                    bytes_of_string(arena_format(&arena, " %08x\n", digest)), S_IRUSR | S_IWUSR);
 }
 
 void services_forget_start(const char *name)

@@ -40,8 +40,8 @@ struct local_services services_list(struct arena *arena);
 /* Runs all of these commands, up to a NULL, with the changes of `preview`, or without any if that is NULL. */
 struct shell_result services_check(const char *const *checks, const struct preview *preview, struct arena *arena);
 
-/* Records the digest of the files with which the service starts. Only watchers of 0.7.0 read systemd's ID. */
-enum err services_note_start(const char *name, const char *invocation_id, uint32_t digest) MUST_USE;
+/* Records the digest of the files with which the service starts. */
+enum err services_note_start(const char *name, uint32_t digest) MUST_USE;
 void services_forget_start(const char *name);
 /* False if the running service has started with other files, or if that is unknown. */
 bool services_started_with(const char *name, uint32_t digest);

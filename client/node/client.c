@@ -17,6 +17,7 @@
 #include "base/places.h"
 #include "base/proto.h"
 #include "base/quantity.h"
+#include "base/release.h"
 #include "client/node/endpoint.h"
 #include "client/node/ids.h"
 #include "client/terminal/terminal.h"
@@ -610,4 +611,13 @@ enum cli_exit client_change(const struct invocation *invocation, const char *met
 	if (status == EXIT_OK && invocation->json)
 		control_print_json(stdout, response, CONTROL_INDENTED);
 	return status;
+}
+
+enum cli_exit client_check_release(const struct invocation *invocation, const char *release)
+{
+	if (release_is_supported(release))
+		return EXIT_OK;
+	return command_fail_to(invocation->problem, EXIT_FAILED,
+	                       "this etcfsd is older than " RELEASE_OLDEST_PEER ", which etcfs " ETCFS_VERSION
+	                       " does not support; to upgrade it, see docs/upgrade.md");
 }

@@ -74,3 +74,6 @@ enum err client_try(const struct invocation *invocation, const char *method, con
 /* As client_ask(), for a change. Prints the response only as JSON. */
 enum cli_exit client_change(const struct invocation *invocation, const char *method, const ProtobufCMessage *request,
                             struct arena *arena) MUST_USE;
+
+/* Fails with an explanation if the daemon's release, as its status names it, is too old for this program. */
+enum cli_exit client_check_release(const struct invocation *invocation, const char *release) MUST_USE;

@@ -9,8 +9,8 @@
 #include "fs/replay/replay_state.h"
 #include "fs/restart/sections.h"
 
-/* A step of this kind only carries the time of the last lost event, as the id of its object. Versions up to 0.5.0 skip
- * such a step, whereas they would refuse a new section. */
+/* A step of this kind only carries the time of the last lost event, as the id of its object.
+ * COMPAT 0.8.0: it expects the time here. To move it to a section of its own, release the reader before the writer. */
 #define KIND_OF_LOSS HELPER_READY
 
 static void place_save(const struct step_place *place, struct buffer *buffer)

@@ -18,7 +18,7 @@ size_t node_list_stages(struct node_table *table, struct stage ***ret_stages);
 /* The stages of all nodes: uncommitted content, and content that only open files still have. */
 void stage_save_all(struct fs *fs, struct buffer *buffer);
 enum err stage_load_all(struct fs *fs, struct cursor *cursor) MUST_USE;
-/* Commits without an answer. They end with the state, or with a u64 0. 0.1.0 ignores them, and takes over the rest. */
+/* Commits without an answer. They end with the state, or with a u64 0. */
 void stage_save_doubts(struct fs *fs, struct buffer *buffer);
 enum err stage_load_doubts(struct fs *fs, struct cursor *cursor) MUST_USE;
 

@@ -9,8 +9,7 @@
  * The next daemon continues from there: it replays the changes that its replica applies from then on, as usual.
  *
  * The format has a version. A daemon that does not know it mounts the filesystem again, so new data goes to the end
- * instead, once the cluster's version excludes older daemons. The file is never read on another machine or after a
- * reboot.
+ * instead, where the previous release ignores it. The file is never read on another machine or after a reboot.
  */
 #pragma once
 

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The supervisor's end of the daemon's messages. They follow sd_notify(3), so a daemon of 0.5.0 also works under a
- * supervisor, as it must after a downgrade. The supervisor keeps the stored descriptors, and relays the rest to the
- * service manager.
+ * The supervisor's end of the daemon's messages. They follow sd_notify(3). The supervisor keeps the stored descriptors,
+ * and relays the rest to the service manager.
  *
  * Under the supplied unit, the socket has a path, so that a daemon can reach the next supervisor. Otherwise it is one
  * of a pair.

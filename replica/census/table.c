@@ -358,7 +358,6 @@ enum census_outcome census_merge(struct census *census, const struct census_repo
 	if ((report->flags & CENSUS_SIGNED_OFF) != 0 && !report->is_forgotten) {
 		tombstone = *report;
 		tombstone.is_forgotten = true;
-		tombstone.sequence++; /* so that it replaces the report on an older voter, too */
 		report = &tombstone;
 	}
 	if (report->key.profile[0] == '\0')

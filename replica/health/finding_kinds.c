@@ -30,8 +30,7 @@ const struct finding_row finding_rows[FINDING_KINDS] = {
     [FINDING_CRL_OVERDUE] = {"crl_overdue", "install a newer certificate revocation list on that machine"},
     [FINDING_CRL_MISSING] = {"crl_missing",
                              "run 'etcfs cert revoke --publish' on the machine that has the CA, or copy the CA's "
-                             "current list to every member and relay; nodes that run 0.3.0 or older need a copy, and "
-                             "cannot confirm it until you upgrade them (see docs/certificates.md)"},
+                             "current list to every member and relay (see docs/certificates.md)"},
     [FINDING_CRL_UNPUBLISHED] = {"crl_unpublished", "run 'etcfs cert revoke --publish' on the machine that has the CA"},
     [FINDING_RELOAD_FAILED] = {"reload_failed",
                                FINDING_ASK_ROLLOUT

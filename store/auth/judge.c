@@ -9,7 +9,7 @@
 #include "store/mvcc/scan.h"
 #include "store/mvcc/view.h"
 
-/* Older members do not ask for certificates: every client has the rights of one that has such a certificate. */
+/* In entries of older versions, every client has the rights of one that has a certificate. */
 const struct caller *judge_caller(const struct state *state, const struct caller *caller, struct arena *arena)
 {
 	enum kv_cluster_version version = state_rules_version(state);

@@ -31,7 +31,7 @@ struct judge {
 	/* For a client of this machine with a certificate: the judge of the same client on another machine. A key is
 	 * allowed if one of the two allows it; their rights do not mix. In the arena. NULL: none. */
 	struct judge *elsewhere;
-	/* Names of the past count by the present permissions alone, as older members judge them in a command. */
+	/* Names of the past count by the present permissions alone, as they do when an entry is applied. */
 	bool ignores_past_names;
 };
 

@@ -299,7 +299,7 @@ static enum err users_pack(const struct kv_users_command *users, struct arena *a
 	return ERR_OK;
 }
 
-/* Older members know no callers. Nobody judges etcfs itself, so it is left out. */
+/* Nobody judges etcfs itself, so it is left out, as all callers are in entries of older versions. */
 static Store__Caller *caller_pack(const struct caller *caller, struct arena *arena)
 {
 	if (caller->kind == CALLER_ETCFS)

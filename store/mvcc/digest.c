@@ -121,7 +121,7 @@ uint32_t kv_digest_value(const struct kv_digest *digest)
 
 /* ---- one version ---- */
 
-/* Records without the traits of KV_CLUSTER_FOLDERS get the checksum that older members compute. Being a folder is left
+/* Records without the traits of KV_CLUSTER_FOLDERS keep the checksum that older versions stored. Being a folder is left
  * out: the conversion of older records changes no checksum, and store/mvcc/sum.c covers it with the directories. */
 static void digest_put_traits(const struct kv_record *record, struct buffer *buffer)
 {

@@ -33,7 +33,7 @@ static bool record_is_free(const struct kv_sight *sight, const struct caller *ca
 	return caller_is_free(caller, record->is_open, record->attr) && !key_is_obeyed(sight, record->key);
 }
 
-/* Older members know only the stored group of a synced key. */
+/* Entries of all versions so far are applied by the stored group of a synced key. */
 static uint32_t law_gid(const struct kv_sight *sight, const struct attr *attr, struct bytes stored)
 {
 	return sight->is_replicated && stored.size != 0 ? attr_encoded_gid(stored) : attr->gid;

@@ -140,8 +140,8 @@ static int64_t alarm_limit(const struct state *state, int64_t quota)
 	return used >= quota / 2 ? used - part : quota / 2;
 }
 
-/* A store with so much space is not full, but was asked for too much at once. Older members raise an alarm even then,
- * until the next accepted change. */
+/* A store with so much space is not full, but was asked for too much at once. Entries of older versions raise an
+ * alarm even then, until the next accepted change. */
 static bool alarm_is_needless(const struct state *state, int64_t limit)
 {
 	return state->version >= KV_CLUSTER_USERS && state->value_bytes <= limit;
@@ -185,7 +185,7 @@ static bool alarm_has_room(const struct kv_alarm *alarm, const void *argument)
 	return alarm->by_itself && alarm->kind == KV_ALARM_NOSPACE && state->value_bytes <= alarm->limit;
 }
 
-/* Members can have different quotas, so alarms can end one by one. Older members wait for the lowest limit. */
+/* Members can have different quotas, so alarms can end one by one. Entries of older versions wait for the lowest limit. */
 void alarm_settle(struct batch *batch, bool *ret_changed)
 {
 	const struct state now = batch->state;

@@ -215,7 +215,7 @@ static struct kv_change change_of(const struct store *store, const struct kv_com
 	    .sequence = command->sequence,
 	    .author = author_of(store, command),
 	};
-	if (store->batch.state.version < KV_CLUSTER_WHY) /* older members would write another row */
+	if (store->batch.state.version < KV_CLUSTER_WHY) /* entries of older versions record neither */
 		return change;
 	change.login = command->caller.login;
 	change.message = command->message;

@@ -378,7 +378,8 @@ static uint32_t state_store_mark(enum cause_code mark)
 	return number;
 }
 
-/* For release 0.4: the number of this cause in state_reasons, or else that of the first cause of its class. */
+/* The number of this cause in state_reasons, or else that of the first cause of its class. state_cause() reads a pause
+ * from this number alone. */
 static uint32_t state_store_reason(struct cause cause)
 {
 	uint32_t found = 0;

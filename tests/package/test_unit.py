@@ -17,8 +17,6 @@ def the_default_is_the_state_directory(site):
     machine.run(f"mkdir /etc.d && echo 'mount = /etc.d' >{options()} && systemctl start etcfsd && echo x >/etc.d/file")
     expect((machine / "var/lib/etcfs/identity").exists(), "the data is in /var/lib/etcfs")
     machine.run(f"etcfsd --config-file {options()} --check && systemctl reload etcfsd")
-    expect("ETCFS_DATA_DIR=/var/lib/etcfs\n" in machine.run("tr '\\0' '\\n' </proc/$(cat /var/lib/etcfs/lock)/environ"),
-           "a successor of 0.2.0, which has another default, would find it")
 
 
 @after(the_default_is_the_state_directory)

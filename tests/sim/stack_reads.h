@@ -9,7 +9,7 @@
  *  4. A file that a lease has covered once stays in the cache until the replica excludes it.
  *  5. A directory stays in the cache during its node's own change (stack_changes.h), unless the replica suspends it.
  *
- * Some runs write files in bursts, with a longer round trip, and with a node that asks for leases as 0.3.0 does.
+ * Some runs write files in bursts, with a longer round trip.
  */
 #pragma once
 

@@ -7,8 +7,6 @@ import json
 import re
 import sys
 
-from lib.cluster import Cluster
-from lib.faults import wait_finding
 from lib.former import SOURCE
 from lib.harness import expect, load, save, scaled, until
 from lib.runner import cases_in, run
@@ -159,19 +157,6 @@ def the_package_repairs_a_drop_in_that_runs_etcfs_in_the_service(site):
         a.sh(repair)
         expect("Exec" not in load(path) and "[Unit]\nWants=etcfs-starting@app.service\n" in load(path) and
                load(path).endswith("[Service]\nNice=5\n"), f"an added line stays in its section: {load(path)}")
-
-
-def health_names_a_drop_in_that_runs_etcfs_in_the_service(site):
-    with _machine(site) as a, Cluster(1, starts=False, mount=None) as cluster:
-        path, text = _old_drop_in(a)
-        cluster[1].prefix += a.enter("env", "ETCFSD_UNIT=etcfsd.service")
-        cluster[1].start()
-        wait_finding(cluster[1], "options", "n1")
-        said = cluster[1].etcfs("status")
-        expect("/etc/systemd/system/app.service.d/etcfs-service-app.conf runs etcfs as root" in said, said)
-        a.sh("etcfs service add app --restart")
-        expect(load(path) == text, "the advised command replaces it")
-        until(lambda: "options" not in cluster[1].etcfs("health", status=None), ARRIVAL_SECONDS, "the finding ends")
 
 
 def a_wrapper_fails_with_its_instance(site):

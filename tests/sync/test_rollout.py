@@ -7,8 +7,6 @@ import json
 import os
 import re
 import signal
-import socket
-import struct
 import subprocess
 import sys
 
@@ -208,18 +206,6 @@ def paths_are_those_of_other_commands(site):
         site[1].etcfs("put", "/unrelated", "1")
         site[1].etcfs("compact", "--yes", _revision(site[1], "/unrelated"))
         _rollout(site[3], f"{WAIT} /web/app/main")
-
-
-def an_older_sync_shows_its_holds_and_is_no_success(site):
-    with _following(site, 0):
-        site[1].etcfs("put", "/app/main", "good")
-        call = b"\x0a\x0bsync_report\x1a\x02\x08\x02"
-        with socket.socket(socket.AF_UNIX) as control:
-            control.connect(str(site[2].data / "control.sock"))
-            control.sendall(struct.pack("<I", len(call)) + call)
-            control.recv(100)
-        expect("2 files on hold" in site[2].status()["warning"], "the number counts")
-        expect("n2: the sync service is too old" in _rollout(site[1], f"{BRIEFLY} /app", 1), "it is named")
 
 
 def a_reload_that_does_not_exist_is_noticed(site):

@@ -108,7 +108,7 @@ static void what_cannot_be_a_name_or_an_address_goes_nowhere(void **state)
 	struct fixture *fixture = fixture_of(state);
 	static const char *const wrong[][3] = {{"n=4", "tcp://h:4", "name"},         {"", "tcp://h:4", "name"},
 	                                       {"n4", "", "tcp://HOST:PORT"},        {"n4", "h:4", "tcp://HOST:PORT"},
-	                                       {"n4", "tcp://h:4,tcp://h:5", "URL"}, {"n4", "tls://h:4", "https"}};
+	                                       {"n4", "tcp://h:4,tcp://h:5", "URL"}, {"n4", "ftp://h:4", "scheme"}};
 	for (size_t at = 0; at < sizeof wrong / sizeof *wrong; at++) {
 		const Etcfs__Control__Answer *refused =
 		    change(fixture, ETCFS__CONTROL__MEMBER_CHANGE_KIND__add, wrong[at][0], wrong[at][1]);

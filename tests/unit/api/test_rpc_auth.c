@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The service Auth in a cluster whose members do not all know users. */
+/* The service Auth in a cluster that has no users yet. */
 #include "tests/unit/unit.h"
 
 #include "tests/support/solo.h"
@@ -52,31 +52,14 @@ static void there_is_nothing_to_change(void **state)
 	assert_refused(AUTH "RoleAdd", &empty, RPC_INVALID_ARGUMENT, "etcdserver: role name is empty");
 }
 
-/* All members know the next version, so it rises soon. */
-static void the_first_user_waits_for_the_version(void **state)
+static int setup(void **state)
 {
-	Etcdserverpb__AuthUserAddRequest user = ETCDSERVERPB__AUTH_USER_ADD_REQUEST__INIT;
-	Etcdserverpb__AuthRoleAddRequest role = ETCDSERVERPB__AUTH_ROLE_ADD_REQUEST__INIT;
-	user.name = role.name = (char *)"root";
-	struct client_call *calls[] = {client_begin(&rpc_client, AUTH "UserAdd", NULL),
-	                               client_begin(&rpc_client, AUTH "RoleAdd", NULL),
-	                               client_begin(&rpc_client, AUTH "RoleAdd", NULL)};
-	client_send(calls[0], &user.base);
-	client_send(calls[1], &role.base);
-	client_send(calls[2], &role.base);
-	for (size_t at = 0; at < 3; at++)
-		client_end(calls[at]);
-	it_is_not_enabled(state); /* so the others have begun */
-	assert_false(calls[0]->closed || calls[1]->closed);
-	client_reset(calls[2]);
-	solo_raise(fixture_of(state)->replica, KV_CLUSTER_USERS);
-	for (size_t at = 0; at < 2; at++) {
-		client_until_closed(calls[at]);
-		assert_int_equal(calls[at]->code, RPC_OK);
-	}
+	int result = rpc_fixture_begin(state);
+	solo_raise(fixture_of(state)->replica, KV_CLUSTER_NEWEST);
+	return result;
 }
 
-#define CASE(name) cmocka_unit_test_setup_teardown(name, rpc_fixture_begin, rpc_fixture_end)
+#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, rpc_fixture_end)
 
 int main(void)
 {
@@ -84,7 +67,6 @@ int main(void)
 	    CASE(it_is_not_enabled),
 	    CASE(there_are_no_users_and_no_roles),
 	    CASE(there_is_nothing_to_change),
-	    CASE(the_first_user_waits_for_the_version),
 	};
 	return UNIT_RUN(tests);
 }

@@ -331,16 +331,6 @@ static void a_lease_is_kept_by_who_may_end_it(void **state)
 	assert_int_equal(logged, 1);
 }
 
-/* As on the members that are not upgraded yet. */
-static void nobody_is_refused_in_an_older_cluster(void **state)
-{
-	Etcdserverpb__CompactionRequest compact = ETCDSERVERPB__COMPACTION_REQUEST__INIT;
-	save(state, "/a", "");
-	compact.revision = 2;
-	caller = &user;
-	rpc_answer_of(KV "Compact", &compact, &etcdserverpb__compaction_response__descriptor);
-}
-
 /* ---- the words ---- */
 
 static void odd_names_are_escaped(void **state)
@@ -372,7 +362,6 @@ int main(void)
 	    TEST(a_watch_is_refused_or_leaves_out),
 	    TEST(a_lease_is_kept_by_who_may_end_it),
 	    TEST(only_root_calls_what_is_for_operators),
-	    cmocka_unit_test_setup_teardown(nobody_is_refused_in_an_older_cluster, begin_older, rpc_fixture_end),
 	    TEST(odd_names_are_escaped),
 	    TEST(the_log_is_not_flooded),
 	};

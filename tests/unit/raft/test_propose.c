@@ -85,7 +85,8 @@ static int tear_down(void **state)
 static void elect(struct fixture *fixture)
 {
 	step(fixture, (struct raft_event){.type = RAFT_EVENT_TICK});
-	hear(fixture, (struct raft_message){.type = RAFT_PRE_VOTE_REPLY, .term = 1});
+	hear(fixture, (struct raft_message){
+	                  .type = RAFT_PRE_VOTE_REPLY, .term = 1, .read_id = fixture->update.messages[0].read_id});
 	written(fixture);
 	hear(fixture, (struct raft_message){.type = RAFT_VOTE_REPLY, .term = 1});
 	assert_int_equal(fixture->update.role, RAFT_LEADER);

@@ -268,7 +268,7 @@ static void a_named_snapshot_is_the_state_after_a_crash(void **state)
 	make(from, path_in(to, "db-2"));
 	fixture_stop(to);
 	assert_int_equal(
-	    file_replace(path_in(to, "current"), B("etcfs applied state\nformat 1\ndatabase db-2\n"), 0600), ERR_OK);
+	    file_replace(path_in(to, "current"), B("etcfs applied state\nformat 5\ndatabase db-2\n"), 0600), ERR_OK);
 	fixture_start(to);
 	assert_false(fixture_has(to, "/other"));
 	assert_true(fixture_has(to, "/d/b"));
@@ -283,7 +283,7 @@ static enum err reopen_with(struct fixture *f, const char *current)
 	enum err err = store_open(&options, &f->store);
 	if (err == ERR_OK)
 		store_close(f->store);
-	assert_int_equal(file_replace(path_in(f, "current"), B("etcfs applied state\nformat 1\ndatabase db-1\n"), 0600),
+	assert_int_equal(file_replace(path_in(f, "current"), B("etcfs applied state\nformat 5\ndatabase db-1\n"), 0600),
 	                 ERR_OK);
 	fixture_start(f);
 	return err;
@@ -301,13 +301,13 @@ static void a_name_that_is_damaged_or_lost_is_not_taken_for_an_empty_store(void 
 {
 	struct fixture *f = *state;
 	fill(f);
-	assert_int_equal(reopen_with(f, "etcfs applied state\nformat 1\ndatabase db-7\n"), ERR_CORRUPT);
+	assert_int_equal(reopen_with(f, "etcfs applied state\nformat 5\ndatabase db-7\n"), ERR_CORRUPT);
 	assert_int_equal(reopen_with(f, "gibberish"), ERR_CORRUPT);
 	struct store_options options = {.directory = f->directory};
 	fixture_stop(f);
 	assert_int_equal(unlink(path_in(f, "current")), 0);
 	assert_int_equal(store_open(&options, &f->store), ERR_CORRUPT);
-	assert_int_equal(file_replace(path_in(f, "current"), B("etcfs applied state\nformat 1\ndatabase db-1\n"), 0600),
+	assert_int_equal(file_replace(path_in(f, "current"), B("etcfs applied state\nformat 5\ndatabase db-1\n"), 0600),
 	                 ERR_OK);
 	fixture_start(f);
 	assert_true(fixture_has(f, "/d/b"));

@@ -283,16 +283,27 @@ void world_acknowledge(struct world *world, uint64_t from)
 	loop_finish(world->loop);
 }
 
+Peer__Raft world_pre_vote_reply(const struct world *world)
+{
+	const Peer__Raft *request = NULL;
+	for (size_t i = 0; i < world->frame_count; i++)
+		if (world->frames[i]->body_case == PEER__ENVELOPE__BODY_RAFT &&
+		    world->frames[i]->raft->type == RAFT_PRE_VOTE)
+			request = world->frames[i]->raft;
+	assert_non_null(request);
+	Peer__Raft reply = raft_of(RAFT_PRE_VOTE_REPLY, request->term);
+	reply.read_id = request->read_id;
+	return reply;
+}
+
 void world_lead(struct world *world, size_t voters)
 {
 	world_run(world, 3 * TIMEOUT_MS);
-	Peer__Raft granted = raft_of(RAFT_PRE_VOTE_REPLY, 1);
 	if (voters > 1)
-		world_hear(world, granted);
+		world_hear(world, world_pre_vote_reply(world));
 	world_sync(world);
-	granted.type = RAFT_VOTE_REPLY;
 	if (voters > 1)
-		world_hear(world, granted);
+		world_hear(world, raft_of(RAFT_VOTE_REPLY, 1));
 	world_settle(world);
 	for (int i = 0; i < 2 * TIMEOUT_MS / HEARTBEAT_MS; i++) {
 		for (uint64_t id = 2; id <= voters; id++)

@@ -45,6 +45,8 @@ void world_sync(struct world *world);
 const struct write_job *world_last_write(const struct world *world);
 const Peer__Raft *world_sent(const struct world *world, enum raft_message_type type);
 Peer__Raft raft_of(enum raft_message_type type, uint64_t term);
+/* The answer that grants the last request for a pre-vote. */
+Peer__Raft world_pre_vote_reply(const struct world *world);
 /* The leader of term 1 appends an entry at index 1, and reports `commit` as its commit index. */
 void world_append_first(struct world *world, uint64_t commit);
 /* All waiting writes become durable, and all committed entries are applied. */

@@ -273,7 +273,7 @@ static void a_stalled_disk_ends_leading(void **state)
 	struct world world;
 	world_init(&world, 3);
 	world_run(&world, 3 * TIMEOUT_MS);
-	Peer__Raft granted = raft_of(RAFT_PRE_VOTE_REPLY, 1);
+	Peer__Raft granted = world_pre_vote_reply(&world);
 	world_hear(&world, granted);
 	world_sync(&world);
 	granted.type = RAFT_VOTE_REPLY;

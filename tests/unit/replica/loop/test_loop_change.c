@@ -291,7 +291,7 @@ static void a_new_leader_does_not_refuse_for_good(void **state)
 	struct world world;
 	world_init(&world, 3);
 	world_run(&world, 3 * TIMEOUT_MS);
-	world_hear(&world, raft_of(RAFT_PRE_VOTE_REPLY, 1));
+	world_hear(&world, world_pre_vote_reply(&world));
 	world_sync(&world);
 	world_hear(&world, raft_of(RAFT_VOTE_REPLY, 1));
 	world_settle(&world);
@@ -375,7 +375,7 @@ static void a_new_leader_applies_the_configuration_before_it_makes_another(void 
 	world_hear(&world, append);
 	world_sync(&world);
 	world_run(&world, 3 * TIMEOUT_MS);
-	world_hear(&world, raft_of(RAFT_PRE_VOTE_REPLY, 2));
+	world_hear(&world, world_pre_vote_reply(&world));
 	world_sync(&world);
 	world_hear(&world, raft_of(RAFT_VOTE_REPLY, 2));
 	world_sync(&world);

@@ -89,41 +89,6 @@ static void each_flag_is_kept_by_itself(void **state)
 	}
 }
 
-/* Writes a file in the format of version 1. */
-static void save_version_1(bool formed)
-{
-	char path[96];
-	AUTO_BUFFER struct buffer buffer;
-	buffer_init(&buffer, 4096);
-	snprintf(path, sizeof path, "%s/identity", directory);
-	buffer_put_u32(&buffer, 0x64494545);
-	buffer_put_u32(&buffer, 1);
-	for (uint64_t i = 1; i <= 4; i++)
-		buffer_put_u64(&buffer, i); /* cluster, member, token, boot */
-	buffer_put_u32(&buffer, 1000);
-	buffer_put_u8(&buffer, formed);
-	buffer_put_sized(&buffer, BYTES_LITERAL("n1"));
-	buffer_put_varint(&buffer, 1);
-	buffer_put_u64(&buffer, 2);
-	buffer_put_sized(&buffer, BYTES_LITERAL("n1"));
-	buffer_put_sized(&buffer, BYTES_LITERAL("tcp://a:1"));
-	buffer_put_u32(&buffer, crc32c(0, buffer_bytes(&buffer)));
-	assert_int_equal(file_replace(path, buffer_bytes(&buffer), 0600), ERR_OK);
-}
-
-static void an_older_version_is_read_and_gets_a_number(void **state)
-{
-	save_version_1(true);
-	struct identity identity = loaded();
-	assert_int_equal(identity.boot, 4);
-	assert_true(identity.formed && identity.confirmed && !identity.joined && !identity.removed);
-	assert_int_not_equal(identity.directory, 0);
-	assert_string_equal(identity.members[0].peer_urls, "tcp://a:1");
-	assert_int_equal(identity.contact_count, 0);
-	save_version_1(false); /* it never took part */
-	assert_false(loaded().confirmed);
-}
-
 static void what_is_cut_or_changed_is_not_taken(void **state)
 {
 	char path[96];
@@ -238,7 +203,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup_teardown(what_is_saved_is_loaded, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(each_flag_is_kept_by_itself, set_up, tear_down),
-	    cmocka_unit_test_setup_teardown(an_older_version_is_read_and_gets_a_number, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(what_is_cut_or_changed_is_not_taken, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(tls_changes_no_id, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(a_joiner_starts_again_without_naming_its_cluster, set_up, tear_down),

@@ -44,7 +44,6 @@ static uint64_t give(uint64_t member, struct read_leases request, struct read_le
 	return answer.count != 0 ? granted.index : REFUSED;
 }
 
-/* As version 0.3.0 asks. */
 static uint64_t ask_as(uint64_t member, struct read_lease_ask ask, const char *directory)
 {
 	return give(member, (struct read_leases){.ask = ask},
@@ -364,7 +363,6 @@ static void make_conf_busy(void)
 static void a_busy_file_is_overwritten_without_a_recall(void **state)
 {
 	make_conf_busy();
-	assert_int_equal(ask(3, "/nginx/"), REFUSED);
 	assert_true(admits("/nginx/conf"));
 	assert_false(admits("/nginx/other"));
 	assert_false(admits_op((struct kv_op)PUT(.key = B("/nginx/conf"), .id = KV_ID_OWN | 1)));

@@ -8,7 +8,6 @@
 enum {
 	ROUNDS = 20000,
 	ROW_BYTES_MAX = 4096,
-	ALARM_FIELDS_BYTES = 10, /* of format 4, without a limit: nine bytes of INT64_MAX, and one */
 };
 
 static struct arena arena;
@@ -76,39 +75,6 @@ static void a_state_of_a_newer_format_is_known_for_what_it_is(void **state)
 	assert_int_equal(row_state_decode(buffer_bytes(&buffer), &back), ERR_FORMAT_NEWER);
 	buffer.data[0] = ROW_FORMAT_OLDEST - 1;
 	assert_int_equal(row_state_decode(buffer_bytes(&buffer), &back), ERR_CORRUPT);
-}
-
-static void rows_of_the_first_format_are_read(void **state)
-{
-	struct state back, first = state_first();
-	first.index = 7;
-	row_state_encode(&first, &buffer);
-	buffer.data[0] = ROW_FORMAT_OLDEST;
-	buffer.size -= ALARM_FIELDS_BYTES;
-	assert_int_equal(row_state_decode(buffer_bytes(&buffer), &back), ERR_OK);
-	assert_int_equal(back.index, 7);
-	assert_int_equal(back.limit_bytes, INT64_MAX);
-	assert_int_equal(back.stops, 0);
-	assert_false(back.users_are_enabled);
-	assert_int_equal(back.users_revision, 1);
-	buffer_clear(&buffer);
-	buffer_put_varint(&buffer, 300);
-	buffer_put_sized(&buffer, BYTES_LITERAL("n1"));
-	buffer_put_sized(&buffer, BYTES_LITERAL("tcp://a:1"));
-	buffer_put_sized(&buffer, BYTES_LITERAL(""));
-	struct kv_member member;
-	assert_int_equal(row_member_decode(buffer_bytes(&buffer), &arena, &member), ERR_OK);
-	assert_int_equal(member.id, 300);
-	assert_string_equal(member.peer_urls, "tcp://a:1");
-	assert_int_equal(member.claim, 0);
-	assert_false(member.wants_no_vote);
-	buffer_clear(&buffer);
-	buffer_put_varint(&buffer, 60);
-	buffer_put_varint(&buffer, 12345);
-	struct row_lease lease;
-	assert_int_equal(row_lease_decode(buffer_bytes(&buffer), &lease), ERR_OK);
-	assert_int_equal(lease.granted_ns, 12345);
-	assert_int_equal(lease.left_ms, 60000);
 }
 
 static void users_roles_and_their_state_come_back(void **state)
@@ -292,10 +258,13 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 	const struct CMUnitTest tests[] = {
-	    TEST(a_record_comes_back_as_it_went),    TEST(a_state_of_a_newer_format_is_known_for_what_it_is),
-	    TEST(rows_of_the_first_format_are_read), TEST(every_condition_of_a_command_has_a_number_that_comes_back),
-	    TEST(damaged_rows_are_survived),         TEST(rows_of_the_past_sort_by_key_then_newest_first),
-	    TEST(paths_end_at_their_slashes),        TEST(users_roles_and_their_state_come_back),
+	    TEST(every_condition_of_a_command_has_a_number_that_comes_back),
+	    TEST(a_record_comes_back_as_it_went),
+	    TEST(a_state_of_a_newer_format_is_known_for_what_it_is),
+	    TEST(damaged_rows_are_survived),
+	    TEST(rows_of_the_past_sort_by_key_then_newest_first),
+	    TEST(paths_end_at_their_slashes),
+	    TEST(users_roles_and_their_state_come_back),
 	};
 	return UNIT_RUN(tests);
 }
