@@ -12,13 +12,13 @@
 #include "base/release.h"
 #include "replica/peer/outage.h"
 #include "replica/peer/stream.h"
-#include "store/cluster_version.h"
 
 bool outdated_is_hello(const Peer__Hello *hello)
 {
 	/* COMPAT 0.8.0: it sends no release. Without one, the hello reveals only releases before 0.3.0. */
+	enum { KNOWN_SINCE_0_3_0 = 11 };
 	if (hello->release[0] == '\0')
-		return hello->knows < KV_CLUSTER_LEAST;
+		return hello->knows < KNOWN_SINCE_0_3_0;
 	return !release_is_supported(hello->release);
 }
 

@@ -185,7 +185,8 @@ static bool alarm_has_room(const struct kv_alarm *alarm, const void *argument)
 	return alarm->by_itself && alarm->kind == KV_ALARM_NOSPACE && state->value_bytes <= alarm->limit;
 }
 
-/* Members can have different quotas, so alarms can end one by one. Entries of older versions wait for the lowest limit. */
+/* Members can have different quotas, so alarms can end one by one. Entries of older versions wait for the lowest
+ * limit. */
 void alarm_settle(struct batch *batch, bool *ret_changed)
 {
 	const struct state now = batch->state;

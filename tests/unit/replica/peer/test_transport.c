@@ -13,7 +13,6 @@
 #include "base/proto.h"
 #include "base/release.h"
 #include "replica/peer/outage.h"
-#include "store/cluster_version.h"
 #include "tests/unit/replica/peer/ends.h"
 #include "tests/unit/unit.h"
 
@@ -316,7 +315,7 @@ static void an_outdated_peer_is_welcomed_and_then_ignored(void **state)
 /* COMPAT 0.8.0: its hello names no release. */
 static void the_status_decides_if_the_hello_does_not(void **state)
 {
-	struct end one = {0}, other = {.release = "", .knows = KV_CLUSTER_LEAST};
+	struct end one = {0}, other = {.release = "", .knows = 11};
 	ends_connect(&one, &other);
 	assert_int_equal(end_send(&other, &one, 1, 10), ERR_OK);
 	end_send_status(&other, &one, "0.7.0");
