@@ -62,6 +62,7 @@ include tests/kernel/sources.mk
 include tests/limits/sources.mk
 include tests/conformance/sources.mk
 include tests/clients/sources.mk
+include tests/samples/sources.mk
 include tests/bench/sources.mk
 include tests/package/sources.mk
 include tests/lint/sources.mk

@@ -19,8 +19,8 @@ FIRST_TESTS = lint.py sim sim-quick.sh test_seeds.py test_accept.py test_access.
 	test_crash.py test_demo.py test_events.py test_files.py test_full_disk.py test_kubeadm.py \
 	test_local_restore.py test_mend test_metrics.py test_mirror test_netns.py test_no_quorum.py test_notify.py \
 	test_partition.py test_places.py test_posix.py test_random_faults.py test_read_leases.py test_readers.py \
-	test_readiness.py test_recipes.py test_recover.py test_rollout.py test_setup.py test_stages.py \
-	test_takeover.py test_templates.py test_verify.py test_who_can.py
+	test_readiness.py test_recipes.py test_recover.py test_rollout.py test_samples.py test_setup.py \
+	test_stages.py test_takeover.py test_templates.py test_verify.py test_who_can.py
 
 # Most tests wait most of the time.
 TESTS_PER_CORE = 4

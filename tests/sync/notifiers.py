@@ -17,6 +17,15 @@ SEND = ("{{ echo \"Subject: $ETCFS_SUBJECT\"; echo; cat; }} | "
         "curl -sS --noproxy '*' --crlf smtp://127.0.0.1:{}/test --mail-from etcfs@test --mail-rcpt root@test -T -")
 
 
+def with_faster_clocks(speed):
+    """An environment in which the clocks of a program run that many times faster."""
+    libraries = glob.glob("/usr/lib/*/faketime/libfaketime.so.1")
+    if not libraries:
+        raise Skip("not installed: faketime")
+    return {**os.environ, "LD_PRELOAD": libraries[0], "FAKETIME": f"+0 x{speed / scaled(1):g}",
+            "ASAN_OPTIONS": f"{os.environ.get('ASAN_OPTIONS', '')}:verify_asan_link_order=0"}
+
+
 class _Session(socketserver.StreamRequestHandler):
     def handle(self):
         self.wfile.write(b"220 test\r\n")
@@ -54,13 +63,7 @@ class Notifiers(contextlib.AbstractContextManager):
         self.server.server_close()
 
     def start(self, *nodes, programs=BUILDDIR):
-        environment = dict(os.environ)
-        if self.speed != 1:
-            libraries = glob.glob("/usr/lib/*/faketime/libfaketime.so.1")
-            if not libraries:
-                raise Skip("not installed: faketime")
-            environment.update(LD_PRELOAD=libraries[0], FAKETIME=f"+0 x{self.speed / scaled(1):g}",
-                               ASAN_OPTIONS=f"{os.environ.get('ASAN_OPTIONS', '')}:verify_asan_link_order=0")
+        environment = with_faster_clocks(self.speed) if self.speed != 1 else None
         command = f"unset LD_PRELOAD; {self.before}; {SEND.format(self.server.server_address[1])}"
         for node in nodes:
             connections = self.log(node).count("notify_connected")
