@@ -195,7 +195,8 @@ enum err store_mirror_change(struct store *store, const struct kv_change *change
 		store_keep_change(store, &own);
 	batch->state.time_ns = change->time_ns;
 	batch->syncs = true;
-	return ERR_OK;
+	return batch_is_large(batch) ? store_mirror_commit(store, &(struct store_progress){.marks.compacted = -1})
+	                             : ERR_OK;
 }
 
 /* Only revisions that are written already can be compacted. */
@@ -335,7 +336,8 @@ enum err store_refill_record(struct store_refill *refill, const struct kv_record
 	tree_add(batch, &slot->record, (struct tree_time){record->mod_revision, record->time_ns});
 	size_t size = 0;
 	rocksdb_writebatch_data(batch->writes, &size);
-	return size < REFILL_BATCH_BYTES && batch->dirty_slot_count < REFILL_BATCH_BYTES / CONTENT_BYTES_MIN
+	return size < REFILL_BATCH_BYTES && batch->dirty_slot_count < REFILL_BATCH_BYTES / CONTENT_BYTES_MIN &&
+	               !batch_is_large(batch)
 	           ? ERR_OK
 	           : founding_write_batch(batch);
 }
@@ -355,7 +357,7 @@ enum err store_refill_directory(struct store_refill *refill, struct bytes prefix
 	branch->directory.marker = own.marker;
 	branch->directory.is_hidden = own.is_hidden;
 	batch_branch_changed(&refill->batch, branch);
-	return ERR_OK;
+	return batch_is_large(&refill->batch) ? founding_write_batch(&refill->batch) : ERR_OK;
 }
 
 enum err store_refill_change(struct store_refill *refill, const struct kv_change *change)

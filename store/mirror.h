@@ -33,7 +33,8 @@ struct store_move {
 };
 
 /* Adds a change of a later revision. Its events have only type and record, and each key has at most one. Readers see it
- * after store_mirror_commit(), which must follow also after an error. */
+ * at the latest after store_mirror_commit(), which must follow also after an error. If much has been added, this
+ * commits it, and can return the same errors. */
 enum err store_mirror_change(struct store *store, const struct kv_change *change, const struct store_move *moves,
                              size_t move_count) MUST_USE;
 

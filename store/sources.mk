@@ -27,6 +27,7 @@ libstore_a_SOURCES = \
 	store/snapshot.c \
 	store/store.c store/store.h \
 	store/users.h \
+	store/weight.h \
 	store/auth/accounts.c store/auth/accounts.h \
 	store/auth/judge.c store/auth/judge.h \
 	store/auth/roles.c store/auth/roles.h \
@@ -41,6 +42,7 @@ libstore_a_SOURCES = \
 	store/db/row.c store/db/row.h store/db/row_users.c \
 	store/db/row_cache.c store/db/row_cache.h \
 	store/db/table.c store/db/table.h \
+	store/db/weight.c \
 	store/dump/dump.c store/dump/dump.h \
 	store/dump/dump_row.c \
 	store/dump/fill.c store/dump/fill.h \

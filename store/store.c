@@ -14,6 +14,7 @@
 #include "store/txn/claims.h"
 #include "store/txn/member.h"
 #include "store/txn/room.h"
+#include "store/weight.h"
 
 static void store_free(struct store *store)
 {
@@ -148,6 +149,8 @@ enum err store_config_begin(struct store *store, struct bytes payload)
 enum err store_admit(struct store *store, const struct kv_command *command)
 {
 	enum err err = command->kind == KV_COMMAND_TXN ? txn_check(&command->txn) : ERR_OK;
+	if (err == ERR_OK && command->kind == KV_COMMAND_TXN && weight_of_puts(&command->txn) > WEIGHT_REVISION_MAX)
+		err = ERR_TOO_LARGE;
 	if (err != ERR_OK)
 		return err;
 	struct kv_view *view = kv_view_open(&store->kv);

@@ -8,6 +8,7 @@
 #include "api/rpc/rpc.h"
 #include "base/proto.h"
 #include "store/subtree/tree.h"
+#include "store/weight.h"
 
 enum {
 	/* One part of a large removal. Applying it takes a tenth of a second. */
@@ -208,7 +209,8 @@ static enum err removal_divide(struct removal *removal, struct kv_reading *readi
 		err = kv_reading_step(reading, REMOVAL_READ_BYTES, &scratch, &found, &done);
 		for (size_t at = 0; at < found.record_count && err == ERR_OK; at++) {
 			const struct kv_record *record = &found.records[at];
-			size_t more = record->key.size + record->value.size + record->attr.size;
+			size_t more = weight_of_directories(record->key) + record->key.size + record->value.size +
+			              record->attr.size;
 			if (keys == REMOVAL_KEYS_MAX || (keys != 0 && bytes + more > REMOVAL_BYTES_MAX)) {
 				removal_add(removal, record->key, arena);
 				keys = bytes = 0;
@@ -261,7 +263,7 @@ static enum err delete_make(struct rpc_call *call, struct kv_command *ret_comman
 	enum err err = keys_check(call, key);
 	if (err != ERR_OK)
 		return err;
-	if (request->recursive)
+	if (request->recursive && scope_trim(key).size < LIMIT_KEY_BYTES) /* Nothing can be below the longest key. */
 		return removal_make(call, key, ret_command);
 	struct kv_op *op = arena_zero(&call->scratch, 1, sizeof *op);
 	*op = (struct kv_op){.kind = KV_DELETE, .del.range.start = key};

@@ -162,6 +162,7 @@ struct rpc_call {
 	const char *detail;   /* set by rpc_explain() */
 	const char *note;     /* set by rpc_note() */
 	struct refusal refusal; /* set by rpc_refuse() */
+	bool has_ended_lease;   /* It waits until the rest of that lease's keys are deleted. */
 
 	const struct rpc_transport *transport;
 	void *link;
@@ -286,6 +287,8 @@ typedef void rpc_worked(struct rpc_call *call, enum err err);
  * barrier or a proposal fails, `then` does not run either: the call fails (see rpc_method.fail). */
 void rpc_barrier(struct rpc_call *call, rpc_handler *then);
 void rpc_propose(struct rpc_call *call, const struct kv_command *command, rpc_proposed *then);
+/* ERR_TOO_LARGE, explained: the directories of a client's keys (store/weight.h) exceed the limit for one request. */
+enum err rpc_check_weight(struct rpc_call *call, size_t weight_bytes) MUST_USE;
 void rpc_change(struct rpc_call *call, const struct replica_change *change, rpc_changed *then);
 
 /* Asks the leader about a lease. `context` lets a stream tell its requests apart. */

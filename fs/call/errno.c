@@ -19,8 +19,9 @@ int errno_of_write(enum err err)
 	case ERR_DUPLICATE_KEY:
 		return EINVAL;
 	case ERR_TOO_LARGE:
-	case ERR_LIMIT:
 		return EFBIG;
+	case ERR_LIMIT: /* too many names of a file, or too many entries for one rename */
+		return EMLINK;
 	case ERR_QUOTA:
 	case ERR_NO_SPACE:
 		return ENOSPC;

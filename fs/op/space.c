@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/op/space.h"
 
+#include "store/weight.h"
+
 #define SPACE_KEY BYTES_LITERAL("\0etcfs.room")
 
 static void space_released(void *argument, enum err err, struct kv_result *result)
@@ -34,9 +36,10 @@ static void space_answered(void *argument, enum err err, struct kv_result *resul
 static size_t space_growth(struct kv_view *view, const struct kv_put *put, struct arena *arena)
 {
 	struct kv_record was;
-	size_t size = put->key.size + put->value.size + put->attr.size, before = 0;
+	const struct kv_record now = {.key = put->key, .value = put->value, .attr = put->attr};
+	size_t size = weight_of_record(&now, kv_rules_version(view)), before = 0;
 	if (kv_look(view, put->key, arena, &was) == ERR_OK)
-		before = was.key.size + was.value.size + (put->keep_attr ? 0 : was.attr.size);
+		before = weight_of_record(&was, kv_rules_version(view)) - (put->keep_attr ? was.attr.size : 0);
 	return size > before ? size - before : 0;
 }
 
@@ -51,7 +54,8 @@ enum verdict space_check(struct call *call, struct kv_view *view, const struct k
 	    fs->replica, &(struct kv_command){.kind = command.kind, .caller = call->caller, .txn = command.txn});
 	if (err != ERR_QUOTA)
 		return err == ERR_CORRUPT ? VERDICT_UNREADABLE : VERDICT_GO;
-	size_t growth = space_growth(view, put, &call->scratch), own = SPACE_KEY.size;
+	size_t growth = space_growth(view, put, &call->scratch),
+	       own = weight_of_record(&(struct kv_record){.key = SPACE_KEY}, kv_rules_version(view));
 	size_t size = growth > own ? growth - own : 0;
 	op.put = (struct kv_put){.key = SPACE_KEY, .value = bytes_of(arena_zero(&call->scratch, size, 1), size)};
 	call_arm(call);

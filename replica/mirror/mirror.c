@@ -324,7 +324,8 @@ static enum err mirror_take_piece(struct mirror *mirror, const Mirror__Piece *pi
 	if (err == ERR_OK && piece->reached != NULL && mirror->event_count != 0)
 		err = ERR_PROTOCOL;
 	enum err ended = mirror_end_piece(mirror, piece, err == ERR_OK ? piece->reached : NULL);
-	if (!piece->is_snapshot && (err != ERR_OK || (ended != ERR_OK && ended != ERR_NO_SPACE)))
+	if (!piece->is_snapshot &&
+	    ((err != ERR_OK && err != ERR_NO_SPACE) || (ended != ERR_OK && ended != ERR_NO_SPACE)))
 		mirror->tag = 0; /* the changes do not fit this store, and never will */
 	return ended != ERR_OK ? ended : err;
 }

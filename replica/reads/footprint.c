@@ -9,6 +9,8 @@
 
 #define RANGE_ALL ((struct kv_range){.end = BYTES_LITERAL("\0")})
 
+enum { LEASE_LIST_BYTES_MAX = 16 << 20 }; /* The end of a larger lease counts as a change of all keys. */
+
 enum note_kind {
 	NOTE_REMOVAL,
 	NOTE_ARRIVAL, /* a removal, after which the range can have keys with any lease: by a move or a link */
@@ -314,7 +316,8 @@ static void adding_lease_end(struct adding *adding, int64_t lease)
 	struct kv_key_list list = {0};
 	if (HAS_BUG(LEASE_END_UNTOUCHED))
 		return;
-	if (!adding_later_keys(adding, lease) || kv_lease_keys(adding->view, lease, adding->arena, &list) != ERR_OK)
+	if (!adding_later_keys(adding, lease) ||
+	    kv_lease_keys_within(adding->view, lease, LEASE_LIST_BYTES_MAX, adding->arena, &list) != ERR_OK)
 		adding_all(adding);
 	else if (list.count <= FOOTPRINT_LEASE_KEYS_MAX)
 		adding_removals(adding, list.keys, list.count);

@@ -14,6 +14,7 @@
 #include "store/dump/proof.h"
 #include "store/txn/convert.h"
 #include "store/txn/raise.h"
+#include "store/weight.h"
 
 /* After a loss, these are skipped, because the lost cluster may have given them to objects that the backup lacks:
  * programs that remember an inode number would take a new file for one of those. */
@@ -165,7 +166,8 @@ static enum err load_lease(struct load *load, const struct dump_row *row)
 	struct row_lease lease;
 	int64_t id = (int64_t)layout_number(row->key);
 	if (id == 0 || !bytes_equal(row->key, layout_lease(id, &load->arena)) ||
-	    row_lease_decode(row->value, &lease) != ERR_OK || lease.ttl_s == 0 || lease.left_ms < 0)
+	    row_lease_decode(row->value, &lease) != ERR_OK || lease.left_ms < 0 ||
+	    (lease.ttl_s == 0 && load_state(load)->version < KV_CLUSTER_SAFE))
 		return ERR_CORRUPT;
 	leases_add(&load->leases, id);
 	return ERR_OK;
@@ -287,7 +289,7 @@ static enum err load_record(struct load *load, const struct dump_row *row)
 		return ERR_CORRUPT;
 	proof_add_record(&load->proof, &record);
 	state->keys += !record.is_hidden;
-	state->value_bytes += (int64_t)(record.key.size + record.value.size + record.attr.size);
+	state->value_bytes += (int64_t)weight_of_record(&record, state->version);
 	err = load_attach(load, &record);
 	if (err != ERR_OK)
 		return err;
@@ -483,6 +485,8 @@ static void load_raise(struct load *load)
 enum err load_finish(struct load *load, struct load_place *ret_place)
 {
 	enum err err = load_check(load);
+	if (err == ERR_OK)
+		err = founding_settle(&load->founding); /* A raise reads the rows. */
 	if (err != ERR_OK) {
 		load_cancel(load);
 		return err;

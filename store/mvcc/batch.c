@@ -15,6 +15,9 @@ enum {
 	ROW_BYTES_MAX = LIMIT_ENTRY_BYTES + LIMIT_ATTR_BYTES + (1 << 30),
 	/* The memory that an empty batch may keep for the next one. */
 	KEPT_BYTES_MAX = 1 << 20,
+	BATCH_BYTES_MAX = 8 << 20,
+	/* The law looks at every prefix of a key. Keeping the longer ones too could take megabytes for one key. */
+	SIGHT_KEPT_BYTES_MAX = 128,
 };
 
 void batch_init(struct batch *batch)
@@ -256,13 +259,21 @@ static void batch_write_slot(struct batch *batch, const struct slot *slot)
 
 static void batch_write_branch(struct batch *batch, const struct branch *branch)
 {
-	struct bytes row = layout_tree(branch->node.key, &batch->arena);
+	AUTO_ARENA struct arena arena = {0};
+	struct bytes row = layout_tree(branch->node.key, &arena);
 	if (!branch->exists) {
 		batch_delete_row(batch, FAMILY_TREE, row);
 		return;
 	}
 	row_directory_encode(&branch->directory, &batch->scratch);
 	batch_put_row(batch, FAMILY_TREE, row);
+}
+
+bool batch_is_large(const struct batch *batch)
+{
+	size_t size = 0;
+	rocksdb_writebatch_data(batch->writes, &size);
+	return size + arena_size_bytes(&batch->arena) > BATCH_BYTES_MAX;
 }
 
 void batch_write(struct batch *batch)
@@ -288,9 +299,25 @@ void batch_write(struct batch *batch)
 
 /* ---- for the law ---- */
 
+static bool sight_bypasses(const struct table *table, struct bytes key)
+{
+	return key.size > SIGHT_KEPT_BYTES_MAX && table_find(table, key, table_hash(key)) == NULL;
+}
+
+/* Like batch_slot() and batch_branch(), it continues after a failed read as if there was no such row. */
+static enum err sight_result(struct batch *batch, enum err err)
+{
+	if (err != ERR_OK && err != ERR_NOT_FOUND)
+		batch_fail(batch, err);
+	return err == ERR_OK ? ERR_OK : ERR_NOT_FOUND;
+}
+
 static enum err sight_record(void *state, struct bytes key, struct arena *arena, struct kv_record *ret_record)
 {
-	const struct slot *slot = batch_slot(state, key);
+	struct batch *batch = state;
+	if (sight_bypasses(&batch->slots, key))
+		return sight_result(batch, kv_look(batch->base, key, arena, ret_record));
+	const struct slot *slot = batch_slot(batch, key);
 	if (slot->live)
 		*ret_record = slot->record;
 	return slot->live ? ERR_OK : ERR_NOT_FOUND;
@@ -298,7 +325,10 @@ static enum err sight_record(void *state, struct bytes key, struct arena *arena,
 
 static enum err sight_directory(void *state, struct bytes prefix, struct kv_directory *ret_directory)
 {
-	const struct branch *branch = batch_branch(state, prefix);
+	struct batch *batch = state;
+	if (sight_bypasses(&batch->branches, prefix))
+		return sight_result(batch, kv_directory(batch->base, prefix, ret_directory));
+	const struct branch *branch = batch_branch(batch, prefix);
 	if (branch->exists)
 		*ret_directory = branch->directory;
 	return branch->exists ? ERR_OK : ERR_NOT_FOUND;

@@ -76,6 +76,8 @@ void batch_put_row(struct batch *batch, enum family family, struct bytes row);
 void batch_put_bytes(struct batch *batch, enum family family, struct bytes row, struct bytes content);
 void batch_delete_row(struct batch *batch, enum family family, struct bytes row);
 
+/* Whether it should be written before more is added. */
+bool batch_is_large(const struct batch *batch);
 /* Adds the rows of head, tree and the state, and writes everything, unless it calls batch_fail(). After that, the batch
  * can only be reset. */
 void batch_write(struct batch *batch);

@@ -21,6 +21,7 @@ void edit_begin(struct edit *edit, struct batch *batch)
 	};
 }
 
+/* The memory of a record. Its directories are counted separately, because keys share them. */
 static size_t record_bytes(const struct kv_record *record)
 {
 	return record->key.size + record->value.size + record->attr.size;
@@ -49,13 +50,16 @@ static enum err edit_touch(struct edit *edit, struct slot *slot, size_t size_byt
 	}
 	if (edit->unbounded)
 		return ERR_OK;
-	if (edit->size_bytes > EDIT_BYTES_MAX)
+	bool weighs = edit->batch->state.version >= KV_CLUSTER_SAFE;
+	if (edit->size_bytes > EDIT_BYTES_MAX || (weighs && edit->directories.bytes > WEIGHT_REVISION_MAX))
 		return ERR_TOO_LARGE;
 	return edit->count > 2 * LIMIT_TXN_KEYS ? ERR_LIMIT : ERR_OK; /* each moved key changes two */
 }
 
 enum err edit_put(struct edit *edit, struct slot *slot, const struct kv_record *record)
 {
+	if (!slot->live)
+		weight_add(&edit->directories, slot->node.key);
 	enum err err = edit_touch(edit, slot, record_bytes(record));
 	bool was_linked = slot->live && slot->record.is_linked;
 	bool stays = was_linked && record->is_linked && slot->record.id == record->id;
@@ -101,6 +105,7 @@ enum err edit_delete(struct edit *edit, struct slot *slot)
 	check(slot->live);
 	if (edit_wrote(edit, slot) && edit->batch->state.version >= KV_CLUSTER_BRIEF)
 		edit_keep_put(edit, slot);
+	weight_add(&edit->directories, slot->node.key);
 	enum err err = edit_touch(edit, slot, 0);
 	if (slot->record.is_linked)
 		link_drop(edit, slot->record.id, slot->node.key);
@@ -135,10 +140,10 @@ int64_t edit_version(const struct edit *edit, const struct slot *slot)
 	return slot->record.version + (edit_wrote(edit, slot) ? 0 : 1);
 }
 
-static int64_t slot_growth(const struct slot *slot)
+static int64_t slot_growth(const struct state *state, const struct slot *slot)
 {
-	return (slot->live ? (int64_t)record_bytes(&slot->record) : 0) -
-	       (slot->was_live ? (int64_t)record_bytes(&slot->was) : 0);
+	return (slot->live ? (int64_t)weight_of_record(&slot->record, state->version) : 0) -
+	       (slot->was_live ? (int64_t)weight_of_record(&slot->was, state->version) : 0);
 }
 
 /* Folders are not counted as keys. */
@@ -156,7 +161,7 @@ int64_t edit_growth(const struct edit *edit)
 {
 	int64_t growth = 0;
 	for (size_t i = 0; i < edit->count; i++)
-		growth += slot_growth(edit->touched[i]);
+		growth += slot_growth(&edit->batch->state, edit->touched[i]);
 	return growth;
 }
 
@@ -166,7 +171,7 @@ bool edit_is_removal(const struct edit *edit)
 	for (size_t i = 0; i < edit->count; i++) {
 		const struct slot *slot = edit->touched[i];
 		bool marker = layout_is_directory(slot->node.key) && slot->record.value.size == 0;
-		if (slot->live && !marker && slot_growth(slot) > 0)
+		if (slot->live && !marker && slot_growth(&edit->batch->state, slot) > 0)
 			return false;
 		removes = removes || (slot->was_live && !slot->live);
 	}
@@ -303,7 +308,7 @@ static void edit_attach(struct batch *batch, const struct slot *slot)
 static void edit_count(struct state *state, const struct slot *slot)
 {
 	state->keys += slot_is_key(slot) - slot_was_key(slot);
-	state->value_bytes += slot_growth(slot);
+	state->value_bytes += slot_growth(state, slot);
 }
 
 void edit_count_older(struct batch *batch, const struct slot *slot)

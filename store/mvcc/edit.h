@@ -7,6 +7,7 @@
 
 #include "store/mvcc/batch.h"
 #include "store/mvcc/scan.h"
+#include "store/weight.h"
 
 enum {
 	/* The most memory that one revision may use: keys, values and attrs, old and new. */
@@ -26,19 +27,18 @@ struct edit {
 	struct slot **touched;     /* in the order of their first change */
 	size_t count, capacity;
 	size_t size_bytes;
+	struct weight directories; /* of the keys that it creates or deletes */
 	struct carried *carried;
 	struct links **links; /* the same for objects with several keys */
 	size_t links_count, links_capacity;
 	uint64_t first_id; /* state.next_id before the edit, for edit_undo() */
 	struct kv_author author;
-	/* Without limits. For the keys of a lease: they must all be deleted together, because nothing else would ever
-	 * delete the rest. */
-	bool unbounded;
+	bool unbounded; /* It has no limits, because it repeats a change that has already been accepted. */
 };
 
 void edit_begin(struct edit *edit, struct batch *batch);
 /* Puts a record into the slot (bytes in the batch's arena), or deletes the slot's record. ERR_LIMIT, ERR_TOO_LARGE:
- * undo the edit. */
+ * that was done, but the edit is over a limit now. */
 enum err edit_put(struct edit *edit, struct slot *slot, const struct kv_record *record) MUST_USE;
 enum err edit_delete(struct edit *edit, struct slot *slot) MUST_USE;
 /* Counts a record that was there before any edit, and attaches its key to its lease. */

@@ -56,6 +56,8 @@ void tree_plan_compare(struct tree_plan *plan, struct kv_compare compare)
 
 void tree_plan_guard(struct tree_plan *plan, struct bytes key, enum kv_target target, int64_t number)
 {
+	if (key.size > LIMIT_KEY_BYTES) /* Nobody can create it, and the store would refuse the compare. */
+		return;
 	tree_plan_compare(
 	    plan, (struct kv_compare){.target = target, .result = KV_EQUAL, .range = {.start = key}, .number = number});
 }

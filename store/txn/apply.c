@@ -25,8 +25,6 @@
 #include "store/txn/raise.h"
 #include "store/txn/txn.h"
 
-enum { BATCH_BYTES_MAX = 8 << 20 }; /* a larger batch is written early */
-
 /* ---- results ---- */
 
 static struct kv_result *result_new(void)
@@ -285,6 +283,10 @@ static enum err apply_lease_revoke(struct store *store, const struct kv_command 
 		result->refused = arena_dup(store->results, judge.refused);
 	if (err == ERR_OK)
 		store_keep_lease_event(store, KV_LEASE_ENDED, &(struct kv_lease){.id = id});
+	/* The leader sees the rest as a new lease without time, and so ends it next. */
+	result->succeeded = err == ERR_OK && lease_has_rest(&store->batch, id);
+	if (result->succeeded)
+		store_keep_lease_event(store, KV_LEASE_GRANTED, &(struct kv_lease){.id = id});
 	if (changed)
 		store_keep_change(store, &change);
 	return err;
@@ -402,6 +404,7 @@ static bool command_looks_back(struct batch *batch, const struct kv_command *com
 		return txn_scans(&command->txn) || txn_asks_for_leases(batch, command);
 	case KV_COMMAND_LEASE_REVOKE:
 	case KV_COMMAND_LEASE_EXPIRE:
+	case KV_COMMAND_RAISE:
 		return true;
 	case KV_COMMAND_COMPACT:
 	case KV_COMMAND_SESSION:
@@ -410,7 +413,6 @@ static bool command_looks_back(struct batch *batch, const struct kv_command *com
 	case KV_COMMAND_MEMBER:
 	case KV_COMMAND_ALARM: /* alarms are written before the next entry: write_next */
 	case KV_COMMAND_USERS: /* so are users */
-	case KV_COMMAND_RAISE: /* so are changes of the membership: apply_prepare() */
 		return false;
 	case KV_COMMAND_CONVERT:
 		return !HAS_BUG(CONVERTED_UNWRITTEN);
@@ -485,13 +487,6 @@ static void apply_command(struct store *store, const struct kv_command *command,
 }
 
 /* ---- entries ---- */
-
-static bool batch_is_large(const struct batch *batch)
-{
-	size_t size = 0;
-	rocksdb_writebatch_data(batch->writes, &size);
-	return size + arena_size_bytes(&batch->arena) > BATCH_BYTES_MAX;
-}
 
 static bool batch_is_empty(const struct batch *batch)
 {

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/crc32c.h"
+#include "base/problem.h"
 #include "base/random.h"
 
 int64_t kv_lease_new_id(void)
@@ -59,7 +60,13 @@ static int64_t lease_limit(int64_t ttl_s, int64_t left_ms)
 
 bool lease_exists(struct batch *batch, int64_t id)
 {
-	return lease_slot(batch, id)->exists;
+	return lease_slot(batch, id)->exists && !lease_has_rest(batch, id);
+}
+
+bool lease_has_rest(struct batch *batch, int64_t id)
+{
+	const struct lease_slot *slot = lease_slot(batch, id);
+	return slot->exists && slot->row.ttl_s == 0;
 }
 
 static struct kv_lease lease_of_row(int64_t id, const struct row_lease *row)
@@ -106,51 +113,95 @@ enum err lease_checkpoint(struct batch *batch, const struct kv_lease_left *left)
 	return ERR_OK;
 }
 
-static enum err lease_delete_keys(struct edit *edit, int64_t id, struct judge *judge)
+typedef enum err lease_visitor(void *argument, struct bytes key);
+
+/* Visits the keys of the lease in order, until the visitor returns an error. */
+static enum err lease_visit(struct kv_view *view, int64_t id, lease_visitor *visit, void *argument)
 {
-	struct batch *batch = edit->batch;
-	struct bytes begin = layout_all_attached(id, &batch->arena);
+	AUTO_ARENA struct arena arena = {0};
+	struct bytes begin = layout_all_attached(id, &arena);
 	enum err err = ERR_OK;
 	struct walk walk;
-	view_walk(batch->base, FAMILY_META, BYTES_NONE, &walk);
+	view_walk(view, FAMILY_META, BYTES_NONE, &walk);
 	for (walk_seek(&walk, begin); err == ERR_OK && walk_at_row(&walk); walk_next(&walk)) {
-		struct bytes row = walk_key(&walk);
-		if (!bytes_have_prefix(row, begin))
+		if (!bytes_have_prefix(walk_key(&walk), begin))
 			break;
-		struct slot *key = batch_slot(batch, layout_attached_key(row));
-		if (key->live) {
-			err = judge_remove(judge, &key->record);
-			if (err == ERR_OK)
-				err = edit_delete_key(edit, key);
-			else
-				judge_conceal(judge);
-		} else {
-			batch_lacks(batch, "key");
-			batch_delete_row(batch, FAMILY_META, row);
-		}
+		err = visit(argument, layout_attached_key(walk_key(&walk)));
 	}
 	enum err failed = walk_err(&walk);
 	walk_close(&walk);
-	if (failed != ERR_OK)
-		batch_fail(batch, failed);
-	return err;
+	return failed != ERR_OK ? failed : err;
+}
+
+struct revoking {
+	struct edit edit;
+	int64_t id;
+	struct judge *judge;
+};
+
+static enum err revoking_delete(void *argument, struct bytes key)
+{
+	struct revoking *revoking = argument;
+	struct batch *batch = revoking->edit.batch;
+	struct slot *slot = batch_slot(batch, key);
+	if (!slot->live) {
+		batch_lacks(batch, "key");
+		batch_delete_row(batch, FAMILY_META, layout_attached(revoking->id, key, &batch->arena));
+		return ERR_OK;
+	}
+	enum err err = judge_remove(revoking->judge, &slot->record);
+	if (err != ERR_OK)
+		judge_conceal(revoking->judge);
+	return err == ERR_OK ? edit_delete_key(&revoking->edit, slot) : err;
+}
+
+/* Judges a key by the state before the command, without keeping it in the batch. */
+static enum err revoking_judge(void *argument, struct bytes key)
+{
+	struct revoking *revoking = argument;
+	struct batch *batch = revoking->edit.batch;
+	AUTO_ARENA struct arena arena = {0};
+	struct kv_sight sight = view_sight(batch->base);
+	struct kv_record record;
+	struct judge judge;
+	sight.is_replicated = true;
+	judge_init(&judge, revoking->judge->law, revoking->judge->caller, sight, &arena);
+	enum err err = kv_look(batch->base, key, &arena, &record);
+	if (err == ERR_OK)
+		err = judge_remove(&judge, &record);
+	if (err == ERR_PERMISSION) {
+		judge_conceal(&judge);
+		revoking->judge->refused = arena_dup(&batch->arena, judge.refused);
+	}
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
 enum err lease_revoke(struct batch *batch, int64_t id, struct judge *judge, struct kv_change *change, bool *ret_changed)
 {
 	struct lease_slot *slot = lease_slot(batch, id);
+	struct revoking revoking = {.id = id, .judge = judge};
 	if (!slot->exists)
 		return ERR_LEASE_NOT_FOUND;
-	struct edit edit;
-	edit_begin(&edit, batch);
-	edit.unbounded = true;
-	enum err err = lease_delete_keys(&edit, id, judge);
-	if (err != ERR_OK) {
-		check(err == ERR_PERMISSION);
-		edit_undo(&edit);
+	edit_begin(&revoking.edit, batch);
+	revoking.edit.unbounded = batch->state.version < KV_CLUSTER_SAFE;
+	enum err err = lease_visit(batch->base, id, revoking_delete, &revoking);
+	bool has_rest = err == ERR_LIMIT || err == ERR_TOO_LARGE;
+	/* The leader deletes the rest without asking for permission, so the caller needs it for all keys now. */
+	if (has_rest)
+		err = judge_sits(judge) && slot->row.ttl_s != 0
+		          ? lease_visit(batch->base, id, revoking_judge, &revoking)
+		          : ERR_OK;
+	if (err == ERR_PERMISSION) {
+		edit_undo(&revoking.edit);
 		return err;
 	}
-	*ret_changed = edit_settle(&edit, change);
+	if (err != ERR_OK)
+		batch_fail(batch, err);
+	*ret_changed = edit_settle(&revoking.edit, change);
+	if (has_rest) {
+		lease_put(batch, slot, &(struct row_lease){.granted_ns = slot->row.granted_ns});
+		return ERR_OK;
+	}
 	slot->exists = false;
 	batch_delete_row(batch, FAMILY_META, slot->node.key);
 	return ERR_OK;
@@ -207,22 +258,34 @@ enum err kv_leases(struct kv_view *view, int64_t after, size_t max, struct arena
 	return err;
 }
 
+struct key_gathering {
+	struct kv_key_list list;
+	size_t room_bytes;
+	struct arena *arena;
+};
+
+static enum err key_gathering_add(void *argument, struct bytes key)
+{
+	struct key_gathering *gathering = argument;
+	struct kv_key_list *list = &gathering->list;
+	if (key.size + sizeof key > gathering->room_bytes)
+		return ERR_LIMIT;
+	gathering->room_bytes -= key.size + sizeof key;
+	list->keys = arena_more(gathering->arena, list->keys, list->count, sizeof *list->keys);
+	list->keys[list->count++] = arena_dup(gathering->arena, key);
+	return ERR_OK;
+}
+
+enum err kv_lease_keys_within(struct kv_view *view, int64_t id, size_t bytes_max, struct arena *arena,
+                              struct kv_key_list *ret_list)
+{
+	struct key_gathering gathering = {.room_bytes = bytes_max, .arena = arena};
+	TRY(lease_visit(view, id, key_gathering_add, &gathering));
+	*ret_list = gathering.list;
+	return ERR_OK;
+}
+
 enum err kv_lease_keys(struct kv_view *view, int64_t id, struct arena *arena, struct kv_key_list *ret_list)
 {
-	struct kv_key_list list = {0};
-	struct bytes begin = layout_all_attached(id, arena);
-	struct walk walk;
-	view_walk(view, FAMILY_META, BYTES_NONE, &walk);
-	for (walk_seek(&walk, begin); walk_at_row(&walk); walk_next(&walk)) {
-		struct bytes row = walk_key(&walk);
-		if (!bytes_have_prefix(row, begin))
-			break;
-		list.keys = arena_more(arena, list.keys, list.count, sizeof *list.keys);
-		list.keys[list.count++] = arena_dup(arena, layout_attached_key(row));
-	}
-	enum err err = walk_err(&walk);
-	walk_close(&walk);
-	if (err == ERR_OK)
-		*ret_list = list;
-	return err;
+	return kv_lease_keys_within(view, id, SIZE_MAX, arena, ret_list);
 }

@@ -12,12 +12,15 @@
 enum err lease_grant(struct batch *batch, int64_t id, int64_t ttl_s) MUST_USE;
 /* The same, with the time that it had elsewhere. */
 enum err lease_bring(struct batch *batch, const struct kv_lease *lease) MUST_USE;
-/* Deletes all keys of the lease in one revision, in order, however many there are. The batch must not be dirty.
+/* Deletes the keys of the lease in one revision, in order. From KV_CLUSTER_SAFE on, those that do not fit into an edit
+ * remain for the next call, and the lease remains with a TTL of 0. The batch must not be dirty.
  * ERR_LEASE_NOT_FOUND; ERR_PERMISSION: the caller may not delete one of them, and nothing was changed. */
 enum err lease_revoke(struct batch *batch, int64_t id, struct judge *judge, struct kv_change *change,
                       bool *ret_changed) MUST_USE;
 /* ERR_LEASE_NOT_FOUND. */
 enum err lease_checkpoint(struct batch *batch, const struct kv_lease_left *left) MUST_USE;
 bool lease_exists(struct batch *batch, int64_t id);
+/* Whether the lease has ended, but not all of its keys are deleted yet. */
+bool lease_has_rest(struct batch *batch, int64_t id);
 /* The present state of a lease that exists. */
 struct kv_lease lease_now(struct batch *batch, int64_t id);

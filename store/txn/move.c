@@ -44,10 +44,13 @@ static enum err end_assign(struct batch *batch, const struct end *from, struct b
 	bool keeps_open = move_keeps_open(batch, to);
 	if (layout_is_directory(from->prefix))
 		converter_init(&converter, batch);
-	for (size_t i = 0; i < from->count; i++) {
+	for (size_t i = 0, size_bytes = 0; i < from->count; i++) {
 		struct bytes name = layout_moved(from->slots[i]->node.key, from->prefix, to, &batch->arena);
 		if (name.size > LIMIT_KEY_BYTES)
 			return ERR_TOO_LARGE;
+		size_bytes += name.size;
+		if (size_bytes > EDIT_BYTES_MAX && batch->state.version >= KV_CLUSTER_SAFE)
+			return ERR_LIMIT; /* The edit would refuse them, but only after all names have been made. */
 		assignments[i] = (struct assignment){.to = name, .record = from->slots[i]->record};
 		converter_moves(&converter, &assignments[i].record);
 		if (!keeps_open && !assignments[i].record.is_linked) /* all keys of an object are alike */
@@ -130,6 +133,12 @@ static enum err move_apply(struct edit *edit, struct assignment *assignments, si
 	return err;
 }
 
+/* The caller can then tell a directory that is too large from a new name that is too long. */
+static enum err move_excess(const struct batch *batch, enum err err)
+{
+	return err == ERR_TOO_LARGE && batch->state.version >= KV_CLUSTER_SAFE ? ERR_LIMIT : err;
+}
+
 enum err move_execute(struct edit *edit, const struct kv_op *op, int64_t *ret_count)
 {
 	struct batch *batch = edit->batch;
@@ -139,17 +148,14 @@ enum err move_execute(struct edit *edit, const struct kv_op *op, int64_t *ret_co
 	if (err == ERR_OK)
 		err = end_gather(edit, &to);
 	if (err != ERR_OK)
-		return err;
+		return move_excess(batch, err);
 	if (from.count == 0 || (exchange && to.count == 0))
 		return ERR_NOT_FOUND;
 	size_t count = from.count + (exchange ? to.count : 0);
 	struct assignment *assignments = arena_take(&batch->arena, count * sizeof *assignments);
 	err = end_assign(batch, &from, to.prefix, assignments);
-	end_carry(edit, &from, to.prefix);
-	if (exchange && err == ERR_OK) {
+	if (exchange && err == ERR_OK)
 		err = end_assign(batch, &to, from.prefix, assignments + from.count);
-		end_carry(edit, &to, from.prefix);
-	}
 	if (op->move.set_attr)
 		assignment_set_attr(edit, &assignments[0], op->move.attr);
 	if (op->move.other_attr.size != 0)
@@ -160,7 +166,11 @@ enum err move_execute(struct edit *edit, const struct kv_op *op, int64_t *ret_co
 	}
 	*ret_count = (int64_t)count;
 	if (err == ERR_OK)
-		err = move_apply(edit, assignments, count, &from, &to);
+		err = move_excess(batch, move_apply(edit, assignments, count, &from, &to));
+	if (err == ERR_OK) /* This reads all directories, so it must come after the edit has checked its limits. */
+		end_carry(edit, &from, to.prefix);
+	if (err == ERR_OK && exchange)
+		end_carry(edit, &to, from.prefix);
 	if (err == ERR_OK && op->move.set_attr)
 		err = link_spread(edit, batch_slot(batch, op->move.to));
 	if (err == ERR_OK && op->move.other_attr.size != 0)

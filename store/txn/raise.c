@@ -38,12 +38,39 @@ static bool raise_converts(const struct state *state, uint32_t version)
 	return state->version < KV_CLUSTER_FOLDERS && version >= KV_CLUSTER_FOLDERS && !is_new;
 }
 
+/* Adds the prefixes of the existing keys to the bytes in use. The keys of one directory have the same prefixes, so it is
+ * enough to read the directories. */
+static void raise_weigh_keys(struct batch *batch)
+{
+	enum err err = ERR_OK;
+	struct walk walk;
+	view_walk(batch->base, FAMILY_TREE, BYTES_NONE, &walk);
+	for (walk_seek(&walk, BYTES_NONE); err == ERR_OK && walk_at_row(&walk); walk_next(&walk)) {
+		AUTO_ARENA struct arena arena = {0};
+		struct kv_directory directory;
+		struct bytes prefix;
+		err = layout_tree_split(walk_key(&walk), &arena, &prefix)
+		          ? row_directory_decode(walk_value(&walk), &directory)
+		          : ERR_CORRUPT;
+		if (err == ERR_OK)
+			batch->state.value_bytes += (int64_t)weight_of_prefixes(prefix) *
+			                            (directory.children - directory.directories + directory.marker);
+	}
+	if (err == ERR_OK)
+		err = walk_err(&walk);
+	walk_close(&walk);
+	if (err != ERR_OK)
+		batch_fail(batch, err);
+}
+
 void raise_to(struct batch *batch, uint32_t version)
 {
 	struct state *state = &batch->state;
 	log_info("cluster_version", "from=%u to=%" PRIu32 " index=%" PRIu64, state->version, version, state->index);
 	if (raise_converts(state, version))
 		convert_begin(batch);
+	if (state->version < KV_CLUSTER_SAFE && version >= KV_CLUSTER_SAFE)
+		raise_weigh_keys(batch);
 	state->version = version;
 	state_mix(state, crc32c(0, bytes_of(&version, sizeof version)));
 }

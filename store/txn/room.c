@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "store/txn/room.h"
 
+#include "store/weight.h"
+
 enum { GROWTH_LOOK_MAX = 64 }; /* look up what is replaced for at most this many puts */
 
 /* ---- kinds of operations ---- */
@@ -34,6 +36,7 @@ bool txn_puts(const struct kv_txn *txn)
 
 struct growth {
 	struct kv_view *view;
+	enum kv_cluster_version version;
 	bool removes; /* something is deleted: markers do not count */
 	size_t looks;
 	int64_t most, exact; /* without and with subtracting what is replaced */
@@ -44,8 +47,9 @@ static void growth_put(struct growth *growth, const struct kv_put *put)
 	int64_t size = (int64_t)(put->value.size + put->attr.size);
 	if (growth->removes && layout_is_directory(put->key) && put->value.size == 0)
 		return;
-	growth->most += (int64_t)put->key.size + size;
-	growth->exact += (int64_t)put->key.size + size;
+	int64_t key_bytes = (int64_t)weight_of_record(&(struct kv_record){.key = put->key}, growth->version);
+	growth->most += key_bytes + size;
+	growth->exact += key_bytes + size;
 	if (growth->looks == 0)
 		return;
 	growth->looks--;
@@ -54,7 +58,7 @@ static void growth_put(struct growth *growth, const struct kv_put *put)
 	struct kv_record was;
 	if (kv_look(growth->view, put->key, &arena, &was) != ERR_OK)
 		return;
-	growth->exact -= (int64_t)put->key.size;
+	growth->exact -= key_bytes;
 	growth->exact -= put->keep_value ? 0 : (int64_t)was.value.size;
 	growth->exact -= put->keep_attr ? 0 : (int64_t)was.attr.size;
 }
@@ -86,14 +90,15 @@ static void growth_ops(struct growth *growth, const struct kv_op *ops, size_t co
 
 int64_t txn_put_bytes(const struct kv_txn *txn)
 {
-	struct growth growth = {.removes = kv_txn_has(txn, op_deletes, NULL)};
+	struct growth growth = {.version = KV_CLUSTER_NEWEST, .removes = kv_txn_has(txn, op_deletes, NULL)};
 	growth_txn(&growth, txn);
 	return growth.most;
 }
 
 bool room_would_pass(struct kv_view *view, const struct kv_txn *txn, int64_t limit_bytes)
 {
-	struct growth growth = {.view = view, .removes = kv_txn_has(txn, op_deletes, NULL)};
+	struct growth growth = {
+	    .view = view, .version = view->state.version, .removes = kv_txn_has(txn, op_deletes, NULL)};
 	struct growth exact = growth;
 	growth_txn(&growth, txn);
 	int64_t room = limit_bytes - view->state.value_bytes;

@@ -71,6 +71,7 @@ static enum err archive_open_state(struct archive *archive)
 		return err == ERR_NOT_FOUND ? ERR_CORRUPT : err;
 	about->is_sealed = source_is_sealed(archive->source);
 	about->file_bytes = source_size(archive->source);
+	archive->cluster_version = summary.version;
 	about->revision = summary.revision;
 	about->compacted = summary.compacted;
 	about->etcd_compacted = summary.etcd_compacted;

@@ -8,9 +8,10 @@
 
 struct archive {
 	struct source *source;
-	uint64_t file;        /* its id */
-	uint64_t end;         /* of the rows: the offset of the facts */
-	struct facts facts;   /* `about` is complete */
+	uint64_t file;      /* its id */
+	uint64_t end;       /* of the rows: the offset of the facts */
+	struct facts facts; /* `about` is complete */
+	unsigned cluster_version;
 	struct rows records;  /* for archive_next() */
 	struct rows contents; /* for archive_content() */
 };

@@ -2,9 +2,12 @@
 /* Reads a whole backup, and compares what it has with what it says of itself. */
 #include "store/backup/archive/private.h"
 
+#include "store/weight.h"
+
 enum { VERIFY_KEY_BYTES = BLOCK_KEY_BYTES_MAX };
 
 struct tally {
+	enum kv_cluster_version version;
 	uint64_t rows[DUMP_PARTS];
 	int64_t keys, value_bytes, leases, users, roles;
 	enum dump_part part; /* of the last row */
@@ -30,7 +33,7 @@ static enum err tally_add_record(struct tally *tally, const struct dump_row *row
 	if (err != ERR_OK)
 		return err;
 	tally->keys += !record.is_hidden;
-	tally->value_bytes += (int64_t)(record.key.size + record.value.size + record.attr.size);
+	tally->value_bytes += (int64_t)weight_of_record(&record, tally->version);
 	return ERR_OK;
 }
 
@@ -63,7 +66,7 @@ static bool tally_agrees(const struct tally *tally, const struct facts *facts)
 
 enum err archive_check(struct archive *archive, const struct backup_listener *listener, struct problem *ret_problem)
 {
-	struct tally tally = {0};
+	struct tally tally = {.version = archive->cluster_version};
 	struct dump_row row;
 	struct rows rows;
 	uint64_t told = 0;

@@ -355,7 +355,7 @@ static enum err gather_lease(struct gather *gather, const struct kv_lease *lease
 	int64_t left_s = (lease->left_ms + 999) / 1000;
 	const Snapshot__Lease message = {.base = PROTO_BASE(snapshot__lease),
 	                                 .id = lease->id,
-	                                 .ttl_s = lease->ttl_s,
+	                                 .ttl_s = lease->ttl_s > 0 ? lease->ttl_s : 1,
 	                                 .left_s = left_s < lease->ttl_s ? (left_s > 0 ? left_s : 1) : 0};
 	AUTO_BUFFER struct buffer key;
 	buffer_init(&key, sizeof lease->id);

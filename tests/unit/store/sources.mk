@@ -62,6 +62,7 @@ STORE_QUICK_TESTS = \
 	tests/unit/store/txn/test_txn \
 	tests/unit/store/mvcc/test_view
 STORE_TESTS = \
+	tests/unit/store/txn/test_weight \
 	tests/unit/store/test_crash \
 	tests/unit/store/dump/test_load \
 	tests/unit/store/test_lost \
@@ -77,6 +78,7 @@ tests_unit_store_auth_test_roles_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=walk_next,--
 tests_unit_store_auth_test_spans_LDADD = libstore.a libbase.a $(UNIT_LIBS)
 tests_unit_store_txn_test_alarm_LDADD = $(STORE_TEST_LIBS)
 tests_unit_store_txn_test_txn_LDADD = $(STORE_TEST_LIBS)
+tests_unit_store_txn_test_weight_LDADD = $(STORE_TEST_LIBS)
 tests_unit_store_test_content_LDADD = $(STORE_TEST_LIBS)
 tests_unit_store_txn_test_convert_LDADD = $(STORE_TEST_LIBS)
 tests_unit_store_test_folder_LDADD = $(STORE_TEST_LIBS)
