@@ -22,7 +22,6 @@ libapi_service_a_SOURCES = \
 	api/service/connection.c api/service/connection.h \
 	api/service/credentials.c api/service/credentials.h \
 	api/service/holder.c api/service/holder.h \
-	api/service/owner.c api/service/owner.h \
 	api/service/reactor.c api/service/reactor.h \
 	api/service/service.h \
 	api/service/ticks.c api/service/ticks.h

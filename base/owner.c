@@ -10,18 +10,23 @@ bool owner_is_trusted(uid_t uid)
 	return uid == 0 || uid == geteuid();
 }
 
-static bool owner_is_foreign_to(const char *path, uid_t also_trusted)
+bool owner_is_trusted_with_sudo(uid_t uid)
+{
+	return owner_is_trusted(uid) || uid == (uid_t)strtoul(getenv("SUDO_UID") ?: "0", NULL, 10);
+}
+
+static bool owner_is_foreign_to(const char *path, bool (*is_trusted)(uid_t))
 {
 	struct stat status;
-	return lstat(path, &status) == 0 && !owner_is_trusted(status.st_uid) && status.st_uid != also_trusted;
+	return lstat(path, &status) == 0 && !is_trusted(status.st_uid);
 }
 
 bool owner_is_foreign(const char *path)
 {
-	return owner_is_foreign_to(path, 0);
+	return owner_is_foreign_to(path, owner_is_trusted);
 }
 
 bool owner_is_foreign_to_sudo(const char *path)
 {
-	return owner_is_foreign_to(path, (uid_t)strtoul(getenv("SUDO_UID") ?: "0", NULL, 10));
+	return owner_is_foreign_to(path, owner_is_trusted_with_sudo);
 }

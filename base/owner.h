@@ -8,6 +8,8 @@
 
 /* Whether this is root, or the user that runs this process. */
 bool owner_is_trusted(uid_t uid);
+/* The same, but also trusts the user who called sudo(8). */
+bool owner_is_trusted_with_sudo(uid_t uid);
 /* Whether the name exists, and its owner is not trusted. For a symbolic link, that is the owner of the link. */
 bool owner_is_foreign(const char *path);
 /* The same, but also trusts the user who called sudo(8). */

@@ -2,14 +2,28 @@
 #include "base/tcp.h"
 
 #include <errno.h>
+#include <arpa/inet.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+bool tcp_is_everywhere(const char *host)
+{
+	struct in6_addr address;
+	return inet_pton(AF_INET6, host, &address) == 1 && IN6_IS_ADDR_UNSPECIFIED(&address);
+}
+
 int tcp_resolve(const char *host, const char *port, struct addrinfo **ret_list)
 {
 	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
-	return getaddrinfo(host, port, &hints, ret_list);
+	int error = getaddrinfo(host, port, &hints, ret_list);
+	if (error != 0 || !tcp_is_everywhere(host))
+		return error;
+	/* freeaddrinfo(3) frees each entry separately, so two lists can be joined. */
+	error = getaddrinfo("0.0.0.0", port, &hints, &(*ret_list)->ai_next);
+	if (error != 0)
+		freeaddrinfo(*ret_list);
+	return error;
 }
 
 /* SO_REUSEADDR ignores connections that have ended, but not a program that listens. */

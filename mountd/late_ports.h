@@ -5,6 +5,9 @@
  * VPN's own files may be on the mount. So it starts without these ports, reports them, and opens each one as soon as
  * it can. A late address cannot be told from a typo, so the report stays until the port is open.
  *
+ * A name, or [::], stands for several addresses. One of them is enough to open the port, and the others are added as
+ * they appear.
+ *
  * IP_FREEBIND would not be enough: nng offers no way to set it, and it does not help with a name.
  */
 #pragma once
@@ -13,7 +16,9 @@
 
 enum late_port_kind { LATE_PORT_PEERS, LATE_PORT_CLIENTS, LATE_PORT_METRICS, LATE_PORT_OBSERVERS };
 
-/* Opens the port, and logs a failure. */
+enum { LATE_MISSING_MAX = 4 }; /* addresses of one host that can be added to its open port */
+
+/* Opens the port, or one more address of it, and logs a failure. */
 typedef enum err (*late_port_open)(void *argument, enum late_port_kind kind, const struct url *url);
 
 struct late_ports;

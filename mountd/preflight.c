@@ -47,7 +47,6 @@ static const char *preflight_parent(const struct preflight *preflight, const cha
 struct preflight_port {
 	const char *flag;
 	struct url url;
-	bool is_dual; /* [::] includes IPv4 here, and needs no IPv6 */
 };
 
 /* A name may also have addresses that this machine lacks, such as those of IPv6. */
@@ -69,7 +68,7 @@ static enum err preflight_port(const struct preflight *preflight, const struct p
 {
 	const char *host = port->url.host, *number = port->url.port;
 	struct addrinfo *list;
-	int error = tcp_resolve(port->is_dual && strcmp(host, "::") == 0 ? NULL : host, number, &list);
+	int error = tcp_resolve(host, number, &list);
 	bool may_be_missing =
 	    preflight->daemon != 0 && late_ports_were_missing(preflight->config->data_directory, host);
 	if (error != 0 && may_be_missing)
@@ -129,7 +128,7 @@ static enum err preflight_dialed(const struct preflight *preflight, const struct
 static enum err preflight_ports(const struct preflight *preflight)
 {
 	const struct config *config = preflight->config;
-	struct preflight_port ports[PREFLIGHT_PORTS_MAX] = {{.flag = "--listen-peer-urls", .is_dual = true}};
+	struct preflight_port ports[PREFLIGHT_PORTS_MAX] = {{.flag = "--listen-peer-urls"}};
 	size_t count = 0;
 	enum err err = ERR_OK;
 	if (!config->is_observer)

@@ -109,9 +109,9 @@ enum err replica_start(struct replica *replica)
 	return err;
 }
 
-enum err replica_listen_late(struct replica *replica)
+enum err replica_listen_late(struct replica *replica, const char *url)
 {
-	return transport_listen_late(replica->transport);
+	return transport_listen_late(replica->transport, url);
 }
 
 void replica_announce_stop(struct replica *replica)

@@ -14,6 +14,7 @@ libreplica_peer_a_SOURCES = \
 	replica/peer/receiver.c \
 	replica/peer/route.c replica/peer/route.h \
 	replica/peer/security.c replica/peer/security.h \
+	replica/peer/dialers.c replica/peer/dialers.h \
 	replica/peer/frame.c replica/peer/frame.h \
 	replica/peer/inbound.c \
 	replica/peer/link.c \

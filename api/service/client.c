@@ -12,7 +12,7 @@
 
 #include "api/service/aside.h"
 #include "api/service/holder.h"
-#include "api/service/owner.h"
+#include "base/tcp_owner.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/container.h"
@@ -32,7 +32,7 @@ TAILQ_HEAD(client_list, credentials);
 struct clients {
 	struct reactor *reactor;
 	struct aside *aside; /* its own, because a connection must not wait for long work; NULL: stopped */
-	int questions;       /* for api/service/owner.h; -1: the system does not allow it */
+	int questions;       /* for base/tcp_owner.h; -1: the system does not allow it */
 	struct credentials *stranger;
 	struct client_list known; /* local users whose groups are kept; the oldest first */
 	size_t known_count;
@@ -48,7 +48,7 @@ struct client_search {
 	struct reactor_task done;
 	LIST_ENTRY(client_search) next;
 	struct clients *clients;
-	struct owner owner;
+	struct tcp_owner owner;
 	enum holder_pace pace;
 	struct credentials *credentials; /* the result */
 	bool is_certain;                 /* the databases have answered */
@@ -207,7 +207,7 @@ static void client_search_done(struct reactor_task *task)
 }
 
 /* NULL: no thread can do it. */
-static struct client_search *clients_begin_search(struct clients *clients, struct owner owner)
+static struct client_search *clients_begin_search(struct clients *clients, struct tcp_owner owner)
 {
 	struct client_search *search = memory_new(sizeof *search);
 	*search = (struct client_search){.work.run = owner.uid == 0 ? client_search_run_root : client_search_run,
@@ -227,7 +227,7 @@ static struct client_search *clients_begin_search(struct clients *clients, struc
 }
 
 /* Connections of the same user share a search. */
-static struct client_search *clients_search(struct clients *clients, struct owner owner)
+static struct client_search *clients_search(struct clients *clients, struct tcp_owner owner)
 {
 	struct client_search *search;
 	LIST_FOREACH(search, &clients->searches, next)
@@ -240,7 +240,7 @@ static struct client_search *clients_search(struct clients *clients, struct owne
 
 /* ---- all clients ---- */
 
-static struct credentials *clients_find_root(struct clients *clients, struct owner owner, struct client_wait *wait)
+static struct credentials *clients_find_root(struct clients *clients, struct tcp_owner owner, struct client_wait *wait)
 {
 	struct client_search *search =
 	    clients->search_count < CLIENT_SEARCHES_MAX ? clients_begin_search(clients, owner) : NULL;
@@ -250,7 +250,7 @@ static struct credentials *clients_find_root(struct clients *clients, struct own
 	return NULL;
 }
 
-static struct credentials *clients_find_user(struct clients *clients, struct owner owner, struct client_wait *wait)
+static struct credentials *clients_find_user(struct clients *clients, struct tcp_owner owner, struct client_wait *wait)
 {
 	struct credentials *credentials;
 	clients_trim(clients, clock_steady_ns(), CLIENT_USERS_MAX);
@@ -271,10 +271,10 @@ struct credentials *clients_find(struct clients *clients, int fd, struct client_
 	struct sockaddr_storage address = {0};
 	socklen_t size = sizeof address;
 	struct credentials *credentials = NULL;
-	struct owner owner;
+	struct tcp_owner owner;
 	if (getsockname(fd, (struct sockaddr *)&address, &size) == 0 && address.ss_family == AF_UNIX)
 		credentials = client_of_credentials(fd);
-	else if (clients->questions >= 0 && owner_find(clients->questions, fd, &owner) == ERR_OK)
+	else if (clients->questions >= 0 && tcp_owner_find(clients->questions, fd, &owner) == ERR_OK)
 		return (owner.uid == 0 ? clients_find_root : clients_find_user)(clients, owner, wait);
 	return credentials != NULL ? credentials : credentials_ref(clients->stranger);
 }
@@ -299,14 +299,14 @@ struct clients *clients_new(struct reactor *reactor)
 	                            .questions = -1,
 	                            .stranger = credentials_new(&stranger)};
 	TAILQ_INIT(&clients->known);
-	if (owner_open(&clients->questions) != ERR_OK)
+	if (tcp_owner_open(&clients->questions) != ERR_OK)
 		clients->questions = -1;
 	return clients;
 }
 
 void clients_check(const struct clients *clients, int listener)
 {
-	if (clients->questions >= 0 && owner_is_told(clients->questions, listener))
+	if (clients->questions >= 0 && tcp_owner_is_told(clients->questions, listener))
 		return;
 	log_warn("client_users_unknown",
 	         "reason=\"the kernel does not report which user owns a TCP connection\" consequence=\"all local TCP "

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The user behind a connection: of a Unix socket by its credentials, of a TCP connection by its owner
- * (api/service/owner.h). Everybody else is a stranger, also if something fails, and never root.
+ * (base/tcp_owner.h). Everybody else is a stranger, also if something fails, and never root.
  *
  * The kernel does not know the groups of a TCP client. So they are those that the system's databases give the user. The
  * databases may ask a network, so another thread asks them, and the result is kept for a minute. Another

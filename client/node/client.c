@@ -152,8 +152,10 @@ static enum cli_exit client_complain(const struct client *client, enum err err, 
 static enum err client_connect_once(struct client *client, struct problem *problem)
 {
 	static const struct remote_protocol control = {CONTROL_PATH, CONTROL_UPGRADE};
-	if (client->remote.endpoint != NULL)
-		return remote_upgrade(&client->remote, &control, &client->stream, problem);
+	if (client->remote.endpoint != NULL) {
+		TRY(remote_upgrade(&client->remote, &control, &client->stream, problem));
+		return endpoint_check_listener(&client->remote, &client->stream, problem);
+	}
 	if (client->trust == LOCATE_FOREIGN)
 		return ERR_PERMISSION;
 	TRY(control_connect(client->path, &client->stream.fd));

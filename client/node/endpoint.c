@@ -4,7 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include "base/owner.h"
+#include "base/tcp_owner.h"
 #include "base/tls/issue.h"
 
 static const char *endpoint_option(const char *given, const char *variable)
@@ -70,4 +73,24 @@ enum cli_exit endpoint_open(const struct invocation *invocation, const char *end
 	if (remote_open(endpoint, &files, arena, ret_remote, &problem) != ERR_OK)
 		return command_fail_to(invocation->problem, EXIT_USAGE, "%s", problem.text);
 	return EXIT_OK;
+}
+
+/* While a node is stopped, any user can listen on its port. Root has the control socket for a node that another user
+ * runs. Other callers have no such way, and cannot know which user that should be, so we cannot refuse for them. */
+enum err endpoint_check_listener(const struct remote *remote, struct stream *stream, struct problem *ret_problem)
+{
+	struct tcp_owner owner;
+	int questions;
+	if (remote->url.tls || geteuid() != 0 || tcp_owner_open(&questions) != ERR_OK)
+		return ERR_OK;
+	bool is_foreign =
+	    tcp_owner_find(questions, stream->fd, &owner) == ERR_OK && !owner_is_trusted_with_sudo(owner.uid);
+	close(questions);
+	if (!is_foreign)
+		return ERR_OK;
+	stream_close(stream);
+	return problem_set(ret_problem,
+	                   "%s is served by the local user with id %u, so root does not use it; if that user runs the "
+	                   "node, name it with --data-dir DIR, or use https",
+	                   remote->endpoint, owner.uid);
 }

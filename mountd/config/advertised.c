@@ -14,7 +14,6 @@
 #include "base/setting.h"
 #include "mountd/config/config.h"
 
-/* A port that listens at [::] accepts no IPv4. */
 static bool advertised_fits(const char *host, int family)
 {
 	struct in6_addr address;
@@ -51,7 +50,8 @@ static enum advertised advertised_complete(const struct config *config, const ch
 	if (url_parse(*text, "the client URL", arena, &url, &problem) != ERR_OK || !url_is_any(&url))
 		return ADVERTISED_AS_GIVEN;
 	bool is_ipv6 = strchr(url.host, ':') != NULL;
-	const char *host = advertised_host(config, is_ipv6 ? AF_INET6 : AF_INET, arena), *listen = *text;
+	const char *host = is_ipv6 ? advertised_host(config, AF_INET6, arena) : NULL, *listen = *text;
+	host = host ?: advertised_host(config, AF_INET, arena);
 	url.host = host != NULL ? host : is_ipv6 ? "::1" : "127.0.0.1";
 	*text = url_format(&url, url.tls ? "https" : "http", arena);
 	if (host == NULL)

@@ -7,6 +7,7 @@
 #include "base/name.h"
 #include "base/quantity.h"
 #include "base/setting.h"
+#include "base/tcp.h"
 #include "mountd/config/peers.h"
 
 #define OBSERVERS_NO_MEMBER "an observer is not a member and has no peer port"
@@ -96,12 +97,30 @@ static enum err observers_urls(struct option_set *set, enum option option, const
 	return ERR_OK;
 }
 
+/* [::] includes every other address of its port, and the kernel would refuse to open that address a second time. */
+static void observers_drop_included(struct replica_feed *feed, struct arena *arena)
+{
+	struct url *kept = arena_zero(arena, feed->listen_count + 1, sizeof *kept);
+	const struct url *end = feed->listen + feed->listen_count;
+	size_t count = 0;
+	for (const struct url *url = feed->listen; url < end; url++) {
+		bool is_included = false;
+		for (const struct url *other = feed->listen; other < end; other++)
+			is_included |= tcp_is_everywhere(other->host) && strcmp(other->port, url->port) == 0;
+		if (!is_included || tcp_is_everywhere(url->host))
+			kept[count++] = *url;
+	}
+	feed->listen = kept;
+	feed->listen_count = count;
+}
+
 static enum err observers_feed(struct option_set *set, struct replica_feed *feed, struct problem *problem)
 {
 	const char *ttl = option_text(set, OPTION_OBSERVER_TTL);
 	uint64_t ttl_ms;
 	TRY(observers_urls(set, OPTION_OBSERVE, &feed->upstreams, &feed->upstream_count, problem));
 	TRY(observers_urls(set, OPTION_LISTEN_OBSERVER_URLS, &feed->listen, &feed->listen_count, problem));
+	observers_drop_included(feed, &set->arena);
 	if (option_is_given(set, OPTION_OBSERVE) && feed->upstream_count == 0)
 		return problem_set(
 		    problem,

@@ -18,21 +18,14 @@ static const char *refused_path(const struct replica *replica, struct arena *are
 	return arena_format(arena, "%s/" REFUSED_FILE, replica->options.data_directory);
 }
 
-/* A handshake also breaks off when the peer dies, and a peer with older data has no change that this member lacks. */
-static bool refused_is_telling(const struct refusal *refusal)
-{
-	return refusal != &outage_older_cluster && refusal != security_refusal(TLS_FAULT_OTHER, true) &&
-	       refusal != security_refusal(TLS_FAULT_OTHER, false);
-}
-
-static bool refused_now(struct replica *replica, bool only_telling)
+static bool refused_now(struct replica *replica, enum refusal_evidence least)
 {
 	AUTO_ARENA struct arena arena = {0};
 	uint64_t *voters = NULL;
 	size_t count = replica_voters(replica, &arena, &voters);
 	for (size_t at = 0; at < count; at++) {
 		const struct refusal *refusal = transport_trouble(replica->transport, voters[at]);
-		if (refusal != NULL && !outage_is_network(refusal) && (!only_telling || refused_is_telling(refusal)))
+		if (refusal != NULL && refusal->evidence >= least)
 			return true;
 	}
 	return false;
@@ -48,7 +41,7 @@ void refused_review(struct replica *replica)
 {
 	AUTO_ARENA struct arena arena = {0};
 	bool was = atomic_load(&replica->was_refused);
-	bool is = atomic_load(&replica->shown.leader) == 0 && (was || refused_now(replica, true));
+	bool is = atomic_load(&replica->shown.leader) == 0 && (was || refused_now(replica, REFUSAL_ANSWERED));
 	if (is == was)
 		return;
 	const char *path = refused_path(replica, &arena);
@@ -64,5 +57,5 @@ void refused_review(struct replica *replica)
 
 bool refused_since_leader(struct replica *replica)
 {
-	return atomic_load(&replica->was_refused) || refused_now(replica, false);
+	return atomic_load(&replica->was_refused) || refused_now(replica, REFUSAL_UNCLEAR);
 }

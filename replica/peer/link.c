@@ -10,6 +10,7 @@
 #include "base/memory.h"
 #include "base/random.h"
 #include "replica/peer/address.h"
+#include "replica/peer/dialers.h"
 #include "replica/peer/outage.h"
 #include "replica/peer/route.h"
 #include "replica/peer/stream.h"
@@ -21,13 +22,6 @@ enum {
 	LINK_LOST_MS = 1000,          /* a dial that takes this long may never succeed */
 	LINK_NO_PORT_MS = 200,        /* between two checks whether the transport has begun to listen */
 	LINK_OTHER_ADDRESS_MS = 2000, /* the timeout of a dial if the name has another address */
-};
-
-/* For one address. It is kept until the link is freed: a dial may be using it. */
-struct dialer {
-	SLIST_ENTRY(dialer) next;
-	nng_stream_dialer *dialer;
-	char *url; /* NULL: it is closed */
 };
 
 struct link {
@@ -44,7 +38,7 @@ struct link {
 	char *host; /* that the peer's certificate must cover; NULL: without TLS */
 	struct outage outage;
 	struct route *route; /* NULL: there is no URL yet */
-	SLIST_HEAD(, dialer) dialers;
+	struct dialers dialers;
 	nng_stream *stream;
 	unsigned operations;         /* sends and receives under way on the stream */
 	bool failed;                 /* the stream was closed, and is freed after its last operation */
@@ -117,43 +111,11 @@ static void link_wait_and_dial(struct link *link)
 	link_pause(link, has_more ? ROUTE_WAIT_MS : link_pause_ms(link));
 }
 
-/* The dialer for this address. Returns the library's error. The mutex is held. */
-static int link_dialer(struct link *link, const char *url, nng_stream_dialer **ret_dialer)
-{
-	struct dialer *dialer;
-	SLIST_FOREACH(dialer, &link->dialers, next)
-	{
-		if (dialer->url != NULL && strcmp(dialer->url, url) == 0) {
-			*ret_dialer = dialer->dialer;
-			return 0;
-		}
-	}
-	int error = stream_dialer_new(url, ret_dialer);
-	if (error != 0)
-		return error;
-	dialer = memory_new(sizeof *dialer);
-	*dialer = (struct dialer){.dialer = *ret_dialer, .url = memory_dup_string(url)};
-	SLIST_INSERT_HEAD(&link->dialers, dialer, next);
-	return 0;
-}
-
-/* A dial under way fails. The mutex is held. */
-static void link_close_dialers(struct link *link)
-{
-	struct dialer *dialer;
-	SLIST_FOREACH(dialer, &link->dialers, next)
-	{
-		nng_stream_dialer_close(dialer->dialer);
-		free(dialer->url);
-		dialer->url = NULL;
-	}
-}
-
 /* The mutex is held; this function releases it. */
 static void link_dial_at(struct link *link, const char *url)
 {
 	nng_stream_dialer *dialer = NULL;
-	int error = link_dialer(link, url, &dialer);
+	int error = dialers_get(&link->dialers, url, &dialer);
 	if (error != 0) {
 		link_miss(link, error);
 		link_wait_and_dial(link);
@@ -535,6 +497,16 @@ static void link_greet(struct link *link, nng_stream *stream)
 	link_hear(link);
 }
 
+/* Any user can listen on the port of a member that has stopped. The mutex is held; this function releases it. */
+static void link_turn_down(struct link *link, nng_stream *stream, const struct refusal *refusal)
+{
+	outage_miss_user(&link->outage, refusal);
+	route_failed(link->route, "not trusted");
+	link_wait_and_dial(link);
+	nng_stream_close(stream);
+	nng_stream_free(stream);
+}
+
 static void link_dialled(void *argument)
 {
 	struct link *link = argument;
@@ -553,17 +525,20 @@ static void link_dialled(void *argument)
 		return;
 	}
 	nng_stream *stream = nng_aio_get_output(link->dialling, 0); /* may exist although the dial was just given up */
+	const struct refusal *refusal = stream != NULL && link->host == NULL ? stream_judge_dialled(stream) : NULL;
 	if (stream != NULL && (link->resting || atomic_load(&link->transport->stopping))) {
 		link_idle(link);
 		pthread_mutex_unlock(&link->mutex);
 		nng_stream_close(stream);
 		nng_stream_free(stream);
+	} else if (refusal != NULL) {
+		link_turn_down(link, stream, refusal);
 	} else if (stream != NULL) {
 		link_greet(link, stream);
 	} else {
 		if (error == 0) /* once an aio has slept, nng reports each of its timeouts as success */
 			error = NNG_ETIMEDOUT;
-		if (error != NNG_ECLOSED) /* by link_close_dialers() */
+		if (error != NNG_ECLOSED) /* by dialers_close() */
 			link_miss(link, error);
 		link_wait_and_dial(link);
 	}
@@ -627,7 +602,7 @@ enum err link_direct(struct link *link, const char *urls)
 	route_free(link->route);
 	link->route = route;
 	if (!same) /* closed ones keep their memory, and a link may rest often */
-		link_close_dialers(link);
+		dialers_close(&link->dialers);
 	link_set_url(link, urls, url, has_tls);
 	bool report = link_fail(link);
 	if (link->state == LINK_IDLE && link_may_dial(link))
@@ -776,13 +751,7 @@ void link_stop(struct link *link)
 
 void link_free(struct link *link)
 {
-	struct dialer *dialer;
-	link_close_dialers(link);
-	while ((dialer = SLIST_FIRST(&link->dialers)) != NULL) {
-		SLIST_REMOVE_HEAD(&link->dialers, next);
-		nng_stream_dialer_free(dialer->dialer);
-		free(dialer);
-	}
+	dialers_fini(&link->dialers);
 	nng_aio_free(link->dialling);
 	nng_aio_free(link->sending);
 	nng_aio_free(link->trying);

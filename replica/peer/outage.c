@@ -8,27 +8,32 @@
 enum { OUTAGE_QUIET_MS = 3000 };
 
 static const struct refusal outage_no_address = {"the host name in its peer URL cannot be resolved",
-                                                 "check the name servers and /etc/hosts of this machine"};
+                                                 "check the name servers and /etc/hosts of this machine",
+                                                 REFUSAL_NO_ANSWER};
 static const struct refusal outage_closed = {
     "nothing is listening at its peer URL",
-    "start that node; if it is running, compare its --listen-peer-urls with these addresses, and check its firewall"};
+    "start that node; if it is running, compare its --listen-peer-urls with these addresses, and check its firewall",
+    REFUSAL_NO_ANSWER};
 static const struct refusal outage_silent = {
     "there is no response at its peer URL",
-    "check that its machine and its daemon are running, then check the network and firewalls"};
+    "check that its machine and its daemon are running, then check the network and firewalls", REFUSAL_NO_ANSWER};
 
 const struct refusal outage_outdated = {
     "its etcfs is older than " RELEASE_OLDEST_PEER ", so this node ignores it",
     "install this release on all members, stop etcfsd on all of them, and then start it on all; no data is lost (see "
-    "docs/upgrade.md)"};
+    "docs/upgrade.md)",
+    REFUSAL_UNCLEAR};
 const struct refusal outage_newer_cluster = {"it belongs to a new cluster now, because 'etcfs recover' was run there",
-                                             "set up this machine again as a new member of that cluster"};
+                                             "set up this machine again as a new member of that cluster",
+                                             REFUSAL_ANSWERED};
 const struct refusal outage_older_cluster = {
     "it has old data, from before 'etcfs recover' was run",
     "keep this node's data, which is newer: stop etcfsd there, run 'etcfs recover' here if there is no quorum, and set "
-    "up that machine again as a new member"};
+    "up that machine again as a new member",
+    REFUSAL_UNCLEAR};
 const struct refusal outage_other_cluster = {
     "it belongs to another cluster now",
-    "decide which cluster to keep, and set up the machines of the other one again as new members"};
+    "decide which cluster to keep, and set up the machines of the other one again as new members", REFUSAL_ANSWERED};
 
 const struct refusal *outage_of_cluster(uint64_t own, uint64_t theirs)
 {
@@ -47,10 +52,15 @@ void outage_miss_name(struct outage *outage)
 	outage->failure = &outage_no_address;
 }
 
+void outage_miss_user(struct outage *outage, const struct refusal *refusal)
+{
+	outage->failure = refusal;
+}
+
 /* An address that refuses shows that the machine is there, so it says more than another one without a route. */
 void outage_miss(struct outage *outage, int error)
 {
-	if (outage->failure != &outage_closed)
+	if (outage->failure == NULL || outage->failure == &outage_silent || outage->failure == &outage_no_address)
 		outage->failure = error == NNG_ECONNREFUSED ? &outage_closed : &outage_silent;
 }
 

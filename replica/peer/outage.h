@@ -30,6 +30,8 @@ bool outage_is_network(const struct refusal *refusal);
 /* Notes a failure of the network: the name has no address; or an error of nng, from a dial or from a silent peer. */
 void outage_miss_name(struct outage *outage);
 void outage_miss(struct outage *outage, int error);
+/* Notes that a local program which is not trusted has taken the connection. The peer itself has not answered. */
+void outage_miss_user(struct outage *outage, const struct refusal *refusal);
 /* These two return true if the caller is to log outage->trouble: it is new, or was logged a minute ago. */
 bool outage_refuse(struct outage *outage, const struct refusal *refusal);
 bool outage_end_round(struct outage *outage, uint64_t down_since_ns);

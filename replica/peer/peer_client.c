@@ -180,7 +180,8 @@ static enum err peer_client_talk(struct peer_client *client, nng_stream *stream,
 /* There was no answer: says why. */
 static void peer_client_explain(struct peer_client *client)
 {
-	const struct refusal *refusal = stream_refusal(&client->channel, buffer_bytes(&client->answer), client->error);
+	const struct refusal *refusal =
+	    client->refusal ?: stream_refusal(&client->channel, buffer_bytes(&client->answer), client->error);
 	client->refusal = refusal;
 	if (refusal != NULL)
 		snprintf(client->why, sizeof client->why, "%s; %s", refusal->reason, refusal->remedy);
@@ -214,7 +215,8 @@ enum err peer_client_ask(struct peer_client *client, const char *url, struct byt
 		tls_files_look(client->options.security.files);
 		peer_channel_connect(&client->channel, client->options.security.files, host);
 	}
-	enum err err = peer_client_talk(client, stream, arena, ret_answer);
+	client->refusal = client->channel.tls == NULL ? stream_judge_dialled(stream) : NULL;
+	enum err err = client->refusal == NULL ? peer_client_talk(client, stream, arena, ret_answer) : ERR_UNREACHABLE;
 	if (err != ERR_OK)
 		peer_client_explain(client);
 	nng_stream_close(stream);

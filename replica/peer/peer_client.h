@@ -34,5 +34,5 @@ enum err peer_client_ask(struct peer_client *client, const char *url, struct byt
 /* Whether it asks there over TLS. */
 bool peer_client_uses_tls(const struct peer_client *client, const char *url);
 const char *peer_client_why(const struct peer_client *client);               /* or ""; lent until the next call */
-const struct refusal *peer_client_refusal(const struct peer_client *client); /* the same, if TLS is why; or NULL */
+const struct refusal *peer_client_refusal(const struct peer_client *client); /* the same, for a refusal; or NULL */
 void peer_client_pause(struct peer_client *client, uint64_t pause_ms);

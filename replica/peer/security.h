@@ -19,10 +19,22 @@ static inline struct peer_security security_of(struct tls_files *files, bool all
 /* Whether to dial the first of these URLs with TLS. */
 bool security_dials_tls(const struct peer_security *security, const char *urls);
 
+/* What a failed connection shows about the member at the other end. */
+enum refusal_evidence {
+	REFUSAL_NO_ANSWER, /* Nothing: the member may be switched off. */
+	REFUSAL_UNCLEAR,   /* Something answers there, but that is no sign of newer changes once it has stopped. */
+	REFUSAL_ANSWERED,  /* The member is running, and one of the two nodes does not accept the other. */
+};
+
 /* Why one node refuses another one, or cannot reach it. The strings are static. */
 struct refusal {
 	const char *reason, *remedy;
+	enum refusal_evidence evidence;
 };
+/* For a connection without TLS whose other end is on this machine. */
+extern const struct refusal security_other_user, security_unknown_user;
+/* A connection without TLS was reset before its other end could be identified. */
+extern const struct refusal security_hung_up;
 /* For a connection that was open when this node's files changed. */
 extern const struct refusal security_distrust;
 /* by_other: the other node has refused this one. */

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/random.h"
+#include "base/tcp.h"
 #include "replica/peer/address.h"
 #include "replica/peer/outage.h"
 #include "replica/peer/stream.h"
@@ -55,6 +56,8 @@ static void transport_accepted(void *argument)
 static int transport_listen_at(struct transport *transport, const char *url)
 {
 	nng_stream_listener *listener = NULL;
+	if (transport->port_count == ROUTE_ADDRESSES_MAX)
+		return NNG_ENOSPC;
 	int error = nng_stream_listener_alloc(&listener, url);
 	if (error == 0) /* for the answers to hellos; see stream_dialer_new() */
 		error = nng_stream_listener_set_bool(listener, NNG_OPT_TCP_NODELAY, true);
@@ -76,16 +79,22 @@ static int transport_listen_at(struct transport *transport, const char *url)
 	return 0;
 }
 
+static bool transport_is_everywhere(const char *url)
+{
+	char host[ADDRESS_HOST_BYTES_MAX + 1];
+	address_next_host(url, host);
+	return tcp_is_everywhere(host);
+}
+
 /* At each address of the host that this machine has. [::] includes IPv4, also on a machine that has no IPv6, or keeps
  * the two apart (net.ipv6.bindv6only); on any other one, the second address is then in use. */
-static enum err transport_listen(struct transport *transport)
+static enum err transport_listen(struct transport *transport, const char *url)
 {
 	struct route_addresses addresses;
-	const char *url = transport->options.listen_url;
 	int error = NNG_EADDRINVAL;
 	route_resolve(url, &addresses);
-	if (strncmp(address_of(url), "[::]:", 5) == 0)
-		snprintf(addresses.urls[addresses.count++], ROUTE_URL_BYTES, "tcp://0.0.0.0%s", address_of(url) + 4);
+	if (transport_is_everywhere(url))
+		snprintf(addresses.urls[addresses.count++], ROUTE_URL_BYTES, "tcp://0.0.0.0%s", strrchr(url, ':'));
 	for (size_t at = 0; at < addresses.count && (error != NNG_EADDRINUSE || transport->port_count != 0); at++)
 		error = transport_listen_at(transport, addresses.urls[at]);
 	if (transport->port_count != 0)
@@ -113,7 +122,7 @@ enum err transport_open(const struct transport_options *options, struct transpor
 	pthread_mutex_init(&transport->mutex, NULL);
 	pthread_cond_init(&transport->inbound_gone, NULL);
 	LIST_INIT(&transport->inbounds);
-	enum err err = options->listens_late ? ERR_OK : transport_listen(transport);
+	enum err err = options->listens_late ? ERR_OK : transport_listen(transport, options->listen_url);
 	if (err != ERR_OK) {
 		transport_close(transport);
 		return err;
@@ -247,23 +256,27 @@ static void transport_dismiss_askers(struct transport *transport)
 	}
 }
 
-static void transport_accept_all(struct transport *transport)
+static void transport_accept_from(struct transport *transport, size_t first)
 {
-	for (size_t i = 0; i < transport->port_count; i++)
+	for (size_t i = first; i < transport->port_count; i++)
 		transport_accept(&transport->ports[i]);
 }
 
 void transport_start(struct transport *transport)
 {
 	check(!atomic_exchange(&transport->started, true));
-	transport_accept_all(transport);
+	transport_accept_from(transport, 0);
 }
 
-enum err transport_listen_late(struct transport *transport)
+enum err transport_listen_late(struct transport *transport, const char *url)
 {
-	check(transport->port_count == 0);
-	TRY(transport_listen(transport));
-	transport_accept_all(transport);
+	size_t before = transport->port_count;
+	/* So far there was only IPv4. The library's socket for [::] takes both families, so the one for 0.0.0.0 is in
+	 * its way. Connections that were accepted there stay open. */
+	if (before != 0 && transport_is_everywhere(url))
+		nng_stream_listener_close(transport->ports[0].listener);
+	TRY(transport_listen(transport, url));
+	transport_accept_from(transport, before);
 	return ERR_OK;
 }
 
@@ -384,7 +397,8 @@ const struct refusal *transport_trouble(struct transport *transport, uint64_t pe
 	static const struct refusal no_port = {
 	    "this node cannot listen on its own peer address, so it has not tried to connect",
 	    "bring up this machine's network or VPN, or correct its --listen-peer-urls; 'etcfs status' names the "
-	    "address"};
+	    "address",
+	    REFUSAL_NO_ANSWER};
 	if (transport->options.dials_late && atomic_load(&transport->port_count) == 0)
 		return &no_port;
 	if (outdated_is_peer(transport, peer))
@@ -399,7 +413,7 @@ enum transport_refusal transport_refusal(struct transport *transport)
 	size_t count = atomic_load(&transport->link_count);
 	for (size_t i = 0; i < count; i++) {
 		const struct refusal *trouble = link_trouble(transport->links[i]);
-		if (trouble == NULL || outage_is_network(trouble))
+		if (trouble == NULL || trouble->evidence == REFUSAL_NO_ANSWER)
 			continue;
 		enum transport_refusal kind = trouble == &outage_newer_cluster   ? TRANSPORT_NEWER_CLUSTER
 		                              : trouble == &outage_other_cluster ? TRANSPORT_OTHER_CLUSTER

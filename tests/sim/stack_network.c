@@ -295,9 +295,10 @@ void transport_start(struct transport *transport)
 	transport->hears = true;
 }
 
-enum err transport_listen_late(struct transport *transport)
+enum err transport_listen_late(struct transport *transport, const char *url)
 {
 	(void)transport;
+	(void)url;
 	return ERR_OK;
 }
 

@@ -12,9 +12,10 @@ import tempfile
 import urllib.error
 
 from lib.cluster import Cluster
-from lib.faults import wait_ended, wait_finding
+from lib.faults import findings, wait_ended, wait_finding
 from lib.harness import append, enter_namespace, errno_of, expect, fetch, load, save, scaled, sh, until
 from lib.observers import ObservedCluster
+from lib.recovery import lose, recover
 from lib.runner import Group, run_groups
 from lib.watched import inotify_of_the_folder
 
@@ -144,8 +145,64 @@ def each_port_opens_when_its_own_address_or_name_appears(cluster):
         expect("true" in fetch(f"http://{LATE}:{node.client_port}/health"), "the late client URL works")
 
 
+def a_member_that_could_not_connect_was_not_refused(cluster):
+    survivor, lost = cluster
+    survivor.host = LATE
+    for node in cluster:
+        node.options.update(initial_cluster=",".join(other.peer for other in cluster), allow_plain_peers=True)
+    with _addresses(LATE):
+        cluster.start()
+        save(survivor / "conf", "kept")
+        cluster.kill_all()
+    for node in cluster:
+        node.clean()
+    survivor.start()
+    until(lambda: "its own peer address" in survivor.etcfs("health", status=None), SECONDS, "it has no peer port")
+    until(lambda: findings(survivor, "no_quorum") or findings(survivor, "was_refused"), SECONDS, "it has no quorum")
+    with _addresses(LATE):
+        survivor.wait_logged("peer_unreachable")
+        lose(survivor, lost)
+        expect(recover(survivor)["complete"], "the survivor of a pair keeps its history")
+        survivor.wait_ready().stop()
+
+
+def every_port_at_all_addresses_has_both_families(cluster):
+    """The machine has only IPv4 at first. An administrator has already added 0.0.0.0 for the observers."""
+    node, metrics_port = cluster[1], cluster.ports.take()
+    node.options.update(listen_peer_urls=f"https://[::]:{node.peer_port}",
+                        listen_client_urls=f"http://[::]:{node.client_port}",
+                        listen_metrics_urls=f"http://[::]:{metrics_port}")
+    ports = node.peer_port, node.client_port, metrics_port, node.observer_port
+    for more in "", f",https://0.0.0.0:{node.observer_port}":
+        node.options["listen_observer_urls"] = f"https://[::]:{node.observer_port}{more}"
+        with _addresses(LATE):
+            node.start().wait_ready()
+            expect(all(_connects(LATE, port) for port in ports), "each port takes IPv4")
+            with _addresses(LATE_IPV6):
+                until(lambda: all(_connects(host, port) for host in (LATE_IPV6, LATE) for port in ports), SECONDS,
+                      "each port takes both families")
+            node.stop()
+
+
+def the_second_address_of_a_name_is_added_when_it_appears(cluster):
+    node = cluster[1]
+    append("/etc/hosts", f"{LATE} both.test\n{LATE_IPV6} both.test\n")
+    node.options.update(listen_peer_urls=f"tcp://both.test:{node.peer_port}", allow_plain_peers=True,
+                        listen_client_urls=f"http://both.test:{node.client_port}")
+    with _addresses(LATE):
+        node.start().wait_ready()
+        expect("not an address" not in node.etcfs("status", status=None), "one address is enough")
+        with _addresses(LATE_IPV6):
+            until(lambda: _connects(LATE_IPV6, node.peer_port) and _connects(LATE_IPV6, node.client_port), SECONDS,
+                  "both ports are open at the second address")
+        node.stop()
+
+
 if __name__ == "__main__":
     run_groups(Group(Trio(), a_member_serves_its_mount_and_rejoins_when_its_address_appears),
                Group(Cluster(1, starts=False), a_single_node_starts_before_dhcp_has_answered),
                Group(ObservedCluster(1, starts=False), each_port_opens_when_its_own_address_or_name_appears),
+               Group(Cluster(2, starts=False), a_member_that_could_not_connect_was_not_refused),
+               Group(ObservedCluster(1, starts=False), every_port_at_all_addresses_has_both_families),
+               Group(Cluster(1, starts=False), the_second_address_of_a_name_is_added_when_it_appears),
                needs=["ip"], prepare=prepare)

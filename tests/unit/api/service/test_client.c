@@ -324,7 +324,7 @@ static struct {
 	int end, next;
 } meanwhile;
 
-/* Here owner_find() asks the kernel. */
+/* Here tcp_owner_find() asks the kernel. */
 ssize_t __real_send(int fd, const void *data, size_t size, int flags);
 ssize_t __wrap_send(int fd, const void *data, size_t size, int flags);
 ssize_t __wrap_send(int fd, const void *data, size_t size, int flags)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "api/service/owner.h"
+#include "base/tcp_owner.h"
 
+#include <ifaddrs.h>
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
@@ -9,6 +10,9 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+#include "base/owner.h"
+#include "base/problem.h"
 
 enum {
 	OWNER_ANSWER_BYTES_MAX = 8192, /* usually less than 500 */
@@ -32,7 +36,7 @@ union owner_answer {
 	uint8_t bytes[OWNER_ANSWER_BYTES_MAX];
 };
 
-enum err owner_open(int *ret_questions)
+enum err tcp_owner_open(int *ret_questions)
 {
 	const struct sockaddr_nl kernel = {.nl_family = AF_NETLINK};
 	int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_SOCK_DIAG);
@@ -74,6 +78,34 @@ static bool owner_is_end(const struct owner_end *left, const struct owner_end *r
 	return memcmp(left->address, right->address, sizeof left->address) == 0 && left->port == right->port;
 }
 
+static struct owner_end owner_host_of(const struct sockaddr *from)
+{
+	uint32_t address[4];
+	uint16_t port;
+	owner_put_end((const struct sockaddr_storage *)(const void *)from, address, &port);
+	return owner_end_of((uint8_t)from->sa_family, address, 0);
+}
+
+/* All of 127.0.0.0/8 belongs to this machine, although only one of those addresses is listed. */
+static bool owner_may_be_local(const struct sockaddr_storage *address)
+{
+	static const uint8_t loopback[13] = {[10] = 0xff, [11] = 0xff, [12] = IN_LOOPBACKNET};
+	const struct owner_end host = owner_host_of((const struct sockaddr *)address);
+	struct ifaddrs *all;
+	if (memcmp(host.address, loopback, sizeof loopback) == 0 || getifaddrs(&all) != 0)
+		return true;
+	bool is_local = false;
+	for (const struct ifaddrs *entry = all; entry != NULL && !is_local; entry = entry->ifa_next) {
+		const struct sockaddr *own = entry->ifa_addr;
+		if (own != NULL && (own->sa_family == AF_INET || own->sa_family == AF_INET6)) {
+			const struct owner_end own_host = owner_host_of(own);
+			is_local = owner_is_end(&host, &own_host);
+		}
+	}
+	freeifaddrs(all);
+	return is_local;
+}
+
 /* ---- questions ---- */
 
 /* Asks for the socket that is connected from `client` to `server`. */
@@ -96,7 +128,7 @@ static struct inet_diag_req_v2 owner_request(const struct sockaddr_storage *clie
 /* The kernel answers before send() returns. */
 static enum err owner_ask(int questions, const struct inet_diag_req_v2 *request, struct inet_diag_msg *ret_answer)
 {
-	static uint32_t number; /* only tells the answer from that to an earlier question */
+	static _Atomic uint32_t number; /* only tells the answer from that to an earlier question */
 	struct owner_question question = {.header = {.nlmsg_len = sizeof question,
 	                                             .nlmsg_type = SOCK_DIAG_BY_FAMILY,
 	                                             .nlmsg_flags = NLM_F_REQUEST,
@@ -119,16 +151,21 @@ static enum err owner_ask(int questions, const struct inet_diag_req_v2 *request,
 	return ERR_NOT_FOUND;
 }
 
-bool owner_is_told(int questions, int listener)
+static enum err owner_ask_for_listener(int questions, const struct sockaddr_storage *address,
+                                       struct inet_diag_msg *ret_answer)
 {
-	struct sockaddr_storage address = {0}, nobody = {0};
+	const struct sockaddr_storage nobody = {.ss_family = address->ss_family};
+	const struct inet_diag_req_v2 request = owner_request(address, &nobody);
+	return owner_ask(questions, &request, ret_answer);
+}
+
+bool tcp_owner_is_told(int questions, int listener)
+{
+	struct sockaddr_storage address = {0};
 	socklen_t size = sizeof address;
 	struct inet_diag_msg answer;
-	if (getsockname(listener, (struct sockaddr *)&address, &size) != 0)
-		return false;
-	nobody.ss_family = address.ss_family;
-	const struct inet_diag_req_v2 request = owner_request(&address, &nobody);
-	return owner_ask(questions, &request, &answer) == ERR_OK;
+	return getsockname(listener, (struct sockaddr *)&address, &size) == 0 &&
+	       owner_ask_for_listener(questions, &address, &answer) == ERR_OK;
 }
 
 /* ---- answers ---- */
@@ -152,7 +189,7 @@ static bool owner_is_between(const struct inet_diag_msg *answer, const struct in
 	return owner_is_end(&client, &source) && owner_is_end(&server, &target);
 }
 
-enum err owner_find(int questions, int fd, struct owner *ret_owner)
+enum err tcp_owner_find(int questions, int fd, struct tcp_owner *ret_owner)
 {
 	struct sockaddr_storage client = {0}, server = {0}, still;
 	socklen_t client_size = sizeof client, server_size = sizeof server, still_size = sizeof still;
@@ -167,6 +204,41 @@ enum err owner_find(int questions, int fd, struct owner *ret_owner)
 	/* It fails after a reset. Before that, no other client can have connected with the same addresses and ports. */
 	if (getpeername(fd, (struct sockaddr *)&still, &still_size) != 0)
 		return ERR_NOT_FOUND;
-	*ret_owner = (struct owner){.uid = answer.idiag_uid, .inode = answer.idiag_inode};
+	*ret_owner = (struct tcp_owner){.uid = answer.idiag_uid, .inode = answer.idiag_inode};
 	return ERR_OK;
+}
+
+/* A connection that we have dialled has no owner until the other program accepts it. Until then, it belongs to that
+ * program's listener, and ends with it. */
+static enum err owner_find_party(int questions, const struct tcp_ends *ends, uint32_t *ret_uid)
+{
+	struct inet_diag_msg answer;
+	const struct inet_diag_req_v2 request = owner_request(&ends->theirs, &ends->ours);
+	TRY(owner_ask(questions, &request, &answer));
+	if (!owner_is_between(&answer, &request))
+		return ERR_NOT_FOUND;
+	if (!owner_has_connected(&answer)) {
+		bool is_queued = answer.idiag_state == TCP_ESTABLISHED || answer.idiag_state == TCP_SYN_RECV;
+		if (!ends->we_dialled || !is_queued)
+			return ERR_NOT_FOUND;
+		TRY(owner_ask_for_listener(questions, &ends->theirs, &answer));
+	}
+	*ret_uid = answer.idiag_uid;
+	return ERR_OK;
+}
+
+/* A user can send data and then reset the connection, which leaves no socket to find. So the address decides whether
+ * the other end is local, and a local one that we cannot find is not trusted. */
+enum tcp_party tcp_owner_judge(const struct tcp_ends *ends)
+{
+	int questions;
+	uint32_t uid;
+	enum err err = tcp_owner_open(&questions);
+	if (err == ERR_OK) {
+		err = owner_find_party(questions, ends, &uid);
+		close(questions);
+	}
+	if (err == ERR_OK)
+		return owner_is_trusted(uid) ? TCP_PARTY_TRUSTED : TCP_PARTY_FOREIGN;
+	return owner_may_be_local(&ends->theirs) ? TCP_PARTY_UNKNOWN : TCP_PARTY_REMOTE;
 }
