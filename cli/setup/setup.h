@@ -94,8 +94,6 @@ enum err setup_begin(struct setup *setup) MUST_USE;
 /* Checks that this machine can become the member `self`. */
 enum err setup_check_self(struct setup *setup, const struct setup_node *node) MUST_USE;
 enum err setup_add(struct setup *setup) MUST_USE;
-/* Call this once other machines depend on this node. `own` has no name if this machine's options were not read. */
-void setup_mark_existing(struct setup *setup, const struct setup_node *own);
 enum err setup_use(struct setup *setup) MUST_USE;
 
 /* ---- setup_preset.c ---- */

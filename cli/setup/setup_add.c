@@ -164,24 +164,6 @@ static enum err add_self(struct setup *setup, const struct setup_node *node)
 	return ERR_OK;
 }
 
-void setup_mark_existing(struct setup *setup, const struct setup_node *own)
-{
-	struct problem problem;
-	enum err err = own->name != NULL ? setup_machine_mark_existing(&setup->machine, own, setup->arena, &problem)
-	                                 : ERR_NOT_FOUND;
-	setup->changed |= err == ERR_OK;
-	if (err == ERR_OK)
-		setup_print(setup,
-		            "\n%s now contains the line '" SETUP_EXISTING "'.\n"
-		            "This keeps the node from starting a second cluster if it loses its disk.\n",
-		            setup->machine.config_file);
-	else if (err != ERR_NOT_FOUND)
-		command_fail(EXIT_OK,
-		             "%s. Add the line '" SETUP_EXISTING
-		             "' yourself, so that this node does not start a second cluster if it loses its disk",
-		             problem.text);
-}
-
 /* With --join, this machine has no daemon to ask: add_tell_readers() leaves this step to the operator. */
 static enum err add_reader(struct setup *setup, const struct setup_node *own, const struct setup_member *member)
 {
@@ -287,7 +269,6 @@ static enum err add_others(struct setup *setup, const struct setup_node *own, co
 	}
 	setup_tell_copies(setup);
 	setup_tell_start(setup, " there", false);
-	setup_mark_existing(setup, own);
 	return ERR_OK;
 }
 

@@ -2,7 +2,6 @@
 #include "cli/setup/setup_machine.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -11,6 +10,7 @@
 
 #include "base/directory.h"
 #include "base/file.h"
+#include "base/has_run.h"
 #include "base/path.h"
 
 #define SETUP_RECORD "setup-record"
@@ -105,7 +105,7 @@ const char *setup_machine_way_back(const struct setup_machine *machine, struct a
 	const char *config = setup_path(machine, machine->config_file, arena),
 	           *certificates = setup_path(machine, SETUP_CERTIFICATES, arena),
 	           *data = setup_path(machine, SETUP_DATA_DIRECTORY, arena);
-	if (!directory_is_empty(data))
+	if (!directory_is_empty(data) || access(arena_format(arena, "%s/" HAS_RUN_FILE, certificates), F_OK) == 0)
 		return arena_format(arena, "stop etcfsd, and move %s, %s and %s out of the way", config, certificates,
 		                    data);
 	return arena_format(arena, "run 'rm -r %s %s' (the daemon has never run here, so no data is lost)", config,
@@ -167,6 +167,7 @@ enum err setup_make_directory(const char *path, unsigned mode, struct problem *r
 static enum err machine_write_certificates(const char *directory, const struct setup_file *file, struct arena *arena,
                                            struct problem *problem)
 {
+	unlink(arena_format(arena, "%s/" HAS_RUN_FILE, directory)); /* The node is set up anew. */
 	enum err err = setup_make_directory(directory, 0700, problem);
 	if (err == ERR_OK)
 		err = record_write(directory, file, arena, problem);
@@ -202,28 +203,4 @@ enum err setup_machine_install(const struct setup_machine *machine, const struct
 	if (err != ERR_OK)
 		machine_remove_certificates(certificates, arena);
 	return err;
-}
-
-enum err setup_machine_mark_existing(const struct setup_machine *machine, const struct setup_node *node,
-                                     struct arena *arena, struct problem *ret_problem)
-{
-	const char *config = setup_path(machine, machine->config_file, arena),
-	           *data = node->data_directory != NULL ? node->data_directory : SETUP_DATA_DIRECTORY;
-	bool knows_others = node->join != NULL || node->observe != NULL ||
-	                    (node->initial_cluster != NULL && strchr(node->initial_cluster, ','));
-	if (knows_others || node->initial_cluster_state != NULL || directory_is_empty(setup_path(machine, data, arena)))
-		return ERR_NOT_FOUND;
-	struct bytes text;
-	if (file_read(config, SETUP_CONFIG_BYTES_MAX, arena, &text) != ERR_OK ||
-	    memchr(text.data, 0, text.size) != NULL)
-		return problem_set(ret_problem, "cannot update %s: the file is not valid UTF-8 text", config);
-	const char *lines =
-	    "\n# This node created its cluster, and must not create a second one if its disk is lost.\n" SETUP_EXISTING
-	    "\n";
-	int fd = open(config, O_WRONLY | O_APPEND | O_CLOEXEC);
-	bool is_added = fd >= 0 && file_write_all(fd, bytes_of_string(lines)) == ERR_OK && fsync(fd) == 0;
-	int error = errno;
-	if (fd >= 0)
-		close(fd);
-	return is_added ? ERR_OK : problem_set(ret_problem, "cannot write %s: %s", config, strerror(error));
 }

@@ -33,11 +33,5 @@ enum err setup_machine_check(const struct setup_machine *machine, const struct s
  * interruption, nothing is left that would be in the way of another try. */
 enum err setup_machine_install(const struct setup_machine *machine, const struct setup_file *file, struct arena *arena,
                                struct problem *ret_problem) MUST_USE;
-/* A node that began alone, or with a backup, would begin another cluster if it found its data directory empty. This
- * adds SETUP_EXISTING to the options of such a node, once it has data. ERR_NOT_FOUND: that is not needed, or not yet.
- * ERR_INVALID with the problem. */
-#define SETUP_EXISTING "initial-cluster-state = existing"
-enum err setup_machine_mark_existing(const struct setup_machine *machine, const struct setup_node *node,
-                                     struct arena *arena, struct problem *ret_problem) MUST_USE;
 /* Creates a directory and those above it. */
 enum err setup_make_directory(const char *path, unsigned mode, struct problem *ret_problem) MUST_USE;

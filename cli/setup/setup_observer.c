@@ -255,7 +255,6 @@ enum err setup_add_observers(struct setup *setup)
 		observers_tell(setup);
 	else
 		relays_tell(setup);
-	setup_mark_existing(setup, &own);
 	return ERR_OK;
 }
 

@@ -14,6 +14,7 @@
 #include "base/file.h"
 #include "base/label.h"
 #include "base/log.h"
+#include "mountd/config/has_run.h"
 
 enum {
 	MACHINE_SETTING_BYTES_MAX = 64,
@@ -260,7 +261,9 @@ static enum err machine_check_etcd_data(const struct config *config, struct aren
 
 enum err config_check_machine(const struct config *config, struct arena *arena, struct problem *ret_problem)
 {
-	enum err err = machine_check_parent(config, arena, ret_problem);
+	enum err err = has_run_check(config, ret_problem);
+	if (err == ERR_OK)
+		err = machine_check_parent(config, arena, ret_problem);
 	if (err == ERR_OK)
 		err = machine_check_nesting(config, arena, ret_problem);
 	if (err == ERR_OK)

@@ -72,6 +72,7 @@ enum err restore_make(struct option_set *set, struct config *config, struct prob
 	config->restore = (struct replica_restore){.file = option_text(set, OPTION_RESTORE),
 	                                           .passphrase_file = option_text(set, OPTION_RESTORE_PASSPHRASE_FILE),
 	                                           .keeps_revisions = option_is_true(set, OPTION_KEEP_REVISIONS)};
+	config->restore_is_in_file = set->values[OPTION_RESTORE].source == OPTION_FROM_FILE;
 	if (config->restore.file == NULL)
 		return given == OPTION_COUNT
 		           ? ERR_OK

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/file.h"
+#include "mountd/config/has_run.h"
 #include "store/backup/backup.h"
 
 /* The name as it is, and where it leads. The mount point is not followed, because nobody serves the mount yet. The
@@ -34,6 +35,7 @@ static void own_files_write(const struct config *config, const struct tls_option
 		const char *kind, *path;
 	} files[] = {
 	    {"node", config->config_file},
+	    {"node", has_run_path(config, &arena)},
 	    {"node", config->mount_point},
 	    {"node", config->copy_directory},
 	    {"node", config->backup_directory},

@@ -216,8 +216,17 @@ class Node:
         expect(not is_mounted(self.mount), f"{self.name} left its mount behind")
 
     def forget(self):
-        """Loses the disk, but not the machine."""
+        """Loses the data, and the mark that it has had any, as if the machine was installed again."""
         shutil.rmtree(self.data)
+        for mark in self.marks():
+            mark.unlink()
+
+    def marks(self):
+        """The files by which the node knows that it has run."""
+        paths = [Path(f"{self.options[option]}.has-run") for option in ("config_file", "copy_to", "data_dir")
+                 if self.options.get(option)]
+        paths += [Path(self.options["certificates"], "has-run")] if self.options.get("certificates") else []
+        return [path for path in paths if path.exists()]
 
     def clean(self):
         if self.is_running:

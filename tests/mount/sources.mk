@@ -96,10 +96,13 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/failures/test_pause.py \
 	tests/mount/failures/test_recovery.py \
 	tests/mount/failures/test_reloads.py \
+	tests/mount/failures/test_deep_keys.py \
 	tests/mount/failures/test_failed_starts.py \
 	tests/mount/failures/test_kept_names.py \
 	tests/mount/failures/test_late_addresses.py \
+	tests/mount/failures/test_lost_data.py \
 	tests/mount/failures/test_lost_locks.py \
+	tests/mount/members/test_local_peers.py \
 	tests/mount/failures/test_stall.py \
 	tests/mount/failures/test_stops.py \
 	tests/mount/failures/test_stops_random.py \

@@ -187,19 +187,17 @@ def a_repeated_command_changes_nothing(site):
     alone.expect_unchanged("")
 
 
-def a_single_member_with_observers_creates_no_second_cluster(site):
-    only, observer = Machine(site, "only", "192.0.2.1"), Machine(site, "watcher", "no address")
-    words = "--observer lone --observe 192.0.2.1"
-    only.setup(f"--name only only={only.address}")
+def only_a_new_setup_removes_the_mark_of_a_node_that_has_run(site):
+    only = Machine(site, "only", "192.0.2.1")
+    words = f"--name only only={only.address}"
     only.setup(words)
-    observer.setup("--name watcher etcfs-lone.setup")
-    expect("initial-cluster-state" not in only.options(), "it has yet to create its cluster")
-    for machine in only, observer:
-        (machine.root / "var/lib/etcfs/log").mkdir(parents=True)
-        machine.setup(f"--dir {only.root}/etc/etcfs-ca {words}")
-    expect("initial-cluster-state" not in observer.options(), "an observer would refuse this option")
+    mark = only.root / "etc/etcfs-certificates/has-run"
+    mark.touch()
     only.expect_unchanged(words)
-    expect(only.options().get("initial-cluster-state") == "existing", "it would not start with an empty disk")
+    expect(mark.exists(), "a repeated command leaves the mark")
+    os.unlink(only.config)
+    only.setup(words)
+    expect(not mark.exists(), "the node may found a cluster again")
 
 
 def an_interrupted_setup_can_be_repeated(site):
@@ -527,7 +525,7 @@ def _hide_own_node():
 if __name__ == "__main__":
     run(Site(), the_first_machine_makes_a_file_for_each_other_one, nothing_that_exists_is_replaced,
         a_repeated_command_changes_nothing, an_interrupted_setup_can_be_repeated,
-        a_single_member_with_observers_creates_no_second_cluster,
+        only_a_new_setup_removes_the_mark_of_a_node_that_has_run,
         a_dead_mount_is_named_with_its_remedy, a_machine_with_the_ca_joins_without_a_file, bad_words_are_explained,
         words_and_files_may_be_as_people_bring_them, this_machine_is_found_by_its_addresses,
         the_ca_may_be_on_a_machine_that_is_no_node, the_machines_are_a_cluster,

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "mountd/config/has_run.h"
+
+#include <libgen.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/has_run.h"
+#include "base/on_disk.h"
+#include "base/owner.h"
+#include "base/proto.h"
+#include "mountd/config/doubts.pb-c.h"
+
+enum { HAS_RUN_BYTES_MAX = 16384, HAS_RUN_MODE = 0600 };
+
+static const char *has_run_next_to(const char *path, struct arena *arena)
+{
+	if (path == NULL)
+		return NULL;
+	const char *name = basename(arena_format(arena, "%s", path));
+	return arena_format(arena, "%s/%s." HAS_RUN_FILE, dirname(arena_format(arena, "%s", path)), name);
+}
+
+/* With --mount /etc, the configuration file is in a directory that the mount covers. */
+static bool has_run_is_covered(const struct config *config, const char *directory)
+{
+	const char *mount = config->mount_point;
+	size_t size = mount != NULL ? strlen(mount) : 0;
+	while (size > 0 && mount[size - 1] == '/')
+		size--;
+	return size > 0 && strncmp(directory, mount, size) == 0 && (directory[size] == '\0' || directory[size] == '/');
+}
+
+/* The first place that has a mark, or could get one. In a container, most are read-only. */
+const char *has_run_path(const struct config *config, struct arena *arena)
+{
+	const char *const paths[] = {
+	    config->certificates != NULL ? arena_format(arena, "%s/" HAS_RUN_FILE, config->certificates) : NULL,
+	    has_run_next_to(config->config_file, arena),
+	    has_run_next_to(config->copy_directory, arena),
+	    has_run_next_to(config->data_directory, arena),
+	};
+	for (size_t at = 0; at < sizeof paths / sizeof *paths; at++) {
+		if (paths[at] == NULL)
+			continue;
+		const char *directory = dirname(arena_format(arena, "%s", paths[at]));
+		if (has_run_is_covered(config, directory) || !path_is_on_disk(arena_format(arena, "%s/.", directory)))
+			continue;
+		/* In a directory such as /tmp, another user could keep the node from starting. */
+		if (!owner_is_foreign(paths[at]) && (access(paths[at], F_OK) == 0 || access(directory, W_OK) == 0))
+			return paths[at];
+	}
+	return NULL;
+}
+
+/* A `restore` line usually stays in the configuration file. It has done its work, and must not bring back an old backup
+ * whenever the disk is missing. */
+static const char *has_run_standing_restore(const struct config *config)
+{
+	return config->restore.file != NULL && config->restore_is_in_file ? config->restore.file : "";
+}
+
+static bool has_run_forbids(const struct config *config, struct bytes packed)
+{
+	Config__HasRun *mark = config__has_run__unpack(NULL, packed.size, packed.data);
+	if (mark == NULL)
+		return config->restore.file == NULL;
+	bool is_ours = mark->name[0] == '\0' || strcmp(mark->name, config->name) == 0;
+	bool is_told_to_restore = config->restore.file != NULL &&
+	                          (!config->restore_is_in_file ||
+	                           !bytes_equal(proto_bytes(mark->restore), bytes_of_string(config->restore.file)));
+	config__has_run__free_unpacked(mark, NULL);
+	return is_ours && !is_told_to_restore;
+}
+
+enum err has_run_check(const struct config *config, struct problem *ret_problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct bytes packed = BYTES_NONE;
+	if (config->is_observer || config->join_url != NULL || config->cluster_exists ||
+	    config_holds_node(config->data_directory))
+		return ERR_OK;
+	const char *path = has_run_path(config, &arena);
+	if (path == NULL || file_read(path, HAS_RUN_BYTES_MAX, &arena, &packed) == ERR_NOT_FOUND ||
+	    !has_run_forbids(config, packed))
+		return ERR_OK;
+	return problem_of(
+	    ERR_NOT_FOUND, ret_problem,
+	    "this node has run before, but --data-dir %s has no data; mount its disk. If the data is lost, "
+	    "replace this member or restore a backup (see docs/recovery.md). To %s instead, remove %s",
+	    config->data_directory,
+	    config->restore.file != NULL ? "repeat the last restore" : "start a new, empty cluster", path);
+}
+
+void has_run_record(const struct config *config)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *path = config->is_observer ? NULL : has_run_path(config, &arena);
+	if (path == NULL)
+		return;
+	Config__HasRun mark = CONFIG__HAS_RUN__INIT;
+	mark.name = (char *)config->name;
+	mark.restore = proto_data(bytes_of_string(has_run_standing_restore(config)));
+	uint8_t *room = arena_take(&arena, config__has_run__get_packed_size(&mark));
+	struct bytes packed = bytes_of(room, config__has_run__pack(&mark, room)), before;
+	if (file_read(path, HAS_RUN_BYTES_MAX, &arena, &before) == ERR_OK && bytes_equal(before, packed))
+		return;
+	enum err err = file_replace(path, packed, HAS_RUN_MODE);
+	(void)err; /* logged; the next start tries again */
+}
