@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The mark that a member leaves in its directory of certificates (mountd/config/has_run.h). etcfs setup reads it too. */
+/* The mark that a member leaves with its certificates (mountd/config/has_run.h). etcfs setup uses it too. */
 #pragma once
 
 #define HAS_RUN_FILE "has-run"

@@ -38,8 +38,8 @@ static bool raise_converts(const struct state *state, uint32_t version)
 	return state->version < KV_CLUSTER_FOLDERS && version >= KV_CLUSTER_FOLDERS && !is_new;
 }
 
-/* Adds the prefixes of the existing keys to the bytes in use. The keys of one directory have the same prefixes, so it is
- * enough to read the directories. */
+/* Adds the prefixes of the existing keys to the bytes in use. The keys of one directory have the same prefixes, so it
+ * is enough to read the directories. */
 static void raise_weigh_keys(struct batch *batch)
 {
 	enum err err = ERR_OK;

@@ -60,6 +60,7 @@ def _running(node):
 
 def _joiner(cluster, name, url):
     node = _users_node(cluster, name, initial_cluster=None, join=url, allow_plain_peers=True)
+    node.host = OWN_ADDRESS
     node.options["listen_peer_urls"] = node.peer_url
     return node
 

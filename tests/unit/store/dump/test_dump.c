@@ -144,7 +144,7 @@ static void the_first_row_summarizes_the_state(void **state)
 	struct dump_summary all = summary(f, true), now = summary(f, false);
 	assert_int_equal(all.version, fixture_version != 0 ? fixture_version : KV_CLUSTER_LINKS);
 	assert_true(all.revision == 3 && all.compacted == 2 && all.time_ns == f->time_ns);
-	assert_true(all.keys == 2 && all.value_bytes == 7);
+	assert_true(all.keys == 2 && all.value_bytes == (fixture_version >= KV_CLUSTER_SAFE ? 9 : 7));
 	assert_true(now.revision == 3 && now.compacted == 3); /* older revisions are missing */
 }
 

@@ -90,9 +90,9 @@ static enum err admit_put(struct fixture *f, const char *key, size_t value_bytes
 /* Fills the store to the last byte. One more is refused. */
 static void fill(struct fixture *f)
 {
-	assert_int_equal(put(f, "/full", QUOTA - 5), ERR_OK);
+	assert_int_equal(put(f, "_full", QUOTA - 5), ERR_OK);
 	assert_int_equal(used(f), QUOTA);
-	assert_int_equal(put(f, "/x", 0), ERR_QUOTA);
+	assert_int_equal(put(f, "_x", 0), ERR_QUOTA);
 }
 
 /* ---- the quota ---- */
@@ -100,57 +100,58 @@ static void fill(struct fixture *f)
 static void the_quota_is_met_to_the_byte_and_never_passed(void **state)
 {
 	struct fixture *f = *state;
-	assert_int_equal(put(f, "/a", 1000), ERR_OK);
-	assert_int_equal(put(f, "/b", QUOTA - 1002 - 2 + 1), ERR_QUOTA);
-	assert_false(fixture_has(f, "/b"));
+	assert_int_equal(put(f, "_a", 1000), ERR_OK);
+	assert_int_equal(put(f, "_b", QUOTA - 1002 - 2 + 1), ERR_QUOTA);
+	assert_false(fixture_has(f, "_b"));
 	assert_int_equal(fixture_revision(f), 2);
 	assert_int_equal(used(f), 1002);
 	assert_int_equal(say(f, KV_ALARM_CLEAR, KV_ALARM_NOSPACE, PROPOSER, false), is_new() ? ERR_NOT_FOUND : ERR_OK);
-	assert_int_equal(put(f, "/b", QUOTA - 1002 - 2), ERR_OK);
+	assert_int_equal(put(f, "_b", QUOTA - 1002 - 2), ERR_OK);
 	assert_int_equal(used(f), QUOTA);
 }
 
 static void a_transaction_is_refused_as_a_whole(void **state)
 {
 	struct fixture *f = *state;
-	assert_int_equal(put(f, "/a", 100), ERR_OK);
-	assert_int_equal(FIXTURE_OPS(f, DELETE(.range = {.start = B("/a")}),
-	                             PUT(.key = B("/b"), .value = value_of(800)),
-	                             PUT(.key = B("/c"), .value = value_of(800))),
+	assert_int_equal(put(f, "_a", 100), ERR_OK);
+	assert_int_equal(FIXTURE_OPS(f, DELETE(.range = {.start = B("_a")}),
+	                             PUT(.key = B("_b"), .value = value_of(800)),
+	                             PUT(.key = B("_c"), .value = value_of(800))),
 	                 ERR_QUOTA);
-	assert_true(fixture_has(f, "/a"));
-	assert_false(fixture_has(f, "/b"));
+	assert_true(fixture_has(f, "_a"));
+	assert_false(fixture_has(f, "_b"));
 	assert_int_equal(f->change_count, 1);
 }
 
 static void what_does_not_grow_is_always_possible(void **state)
 {
 	struct fixture *f = *state;
+	const size_t nested = is_new() ? 4 + 1 + 3 : 4; /* "/d/e", and in newer versions its two prefixes */
 	assert_int_equal(fixture_grant(f, 5, 60), ERR_OK);
 	assert_int_equal(fixture_op(f, (struct kv_op)PUT(.key = B("/d/e"), .lease = 5)), ERR_OK);
-	assert_int_equal(put(f, "/full", QUOTA - 5 - 4), ERR_OK);
-	assert_int_equal(put(f, "/x", 0), ERR_QUOTA);
-	assert_int_equal(put(f, "/full", QUOTA - 5 - 4), ERR_OK); /* the same size again */
-	assert_int_equal(put(f, "/full", QUOTA - 5 - 4 + 1), ERR_QUOTA);
+	assert_int_equal(put(f, "_full", QUOTA - 5 - nested), ERR_OK);
+	assert_int_equal(put(f, "_x", 0), ERR_QUOTA);
+	assert_int_equal(put(f, "_full", QUOTA - 5 - nested), ERR_OK); /* the same size again */
+	assert_int_equal(put(f, "_full", QUOTA - 5 - nested + 1), ERR_QUOTA);
 	assert_int_equal(fixture_compact(f, 2), ERR_OK);
 	/* A file is deleted, but its directory stays: a marker takes its place. */
 	assert_int_equal(
 	    FIXTURE_OPS(f, DELETE(.range = {.start = B("/d/e")}), PUT(.key = B("/d/"), .attr = B("0123456789"))),
 	    ERR_OK);
 	assert_true(used(f) > QUOTA);
-	assert_int_equal(
-	    FIXTURE_OPS(f, DELETE(.range = {.start = B("/d/")}), PUT(.key = B("/longer"), .attr = B("0123456789"))),
-	    ERR_QUOTA);
+	assert_int_equal(FIXTURE_OPS(f, DELETE(.range = {.start = B("/d/")}),
+	                             PUT(.key = B("_much longer"), .attr = B("0123456789"))),
+	                 ERR_QUOTA);
 	assert_int_equal(fixture_revoke(f, 5), ERR_OK);
-	assert_int_equal(fixture_delete(f, "/full"), ERR_OK);
+	assert_int_equal(fixture_delete(f, "_full"), ERR_OK);
 }
 
 static void without_a_quota_there_is_none(void **state)
 {
 	struct fixture *f = *state;
 	f->quota_bytes = 0;
-	assert_int_equal(put(f, "/a", QUOTA), ERR_OK);
-	assert_int_equal(put(f, "/b", QUOTA), ERR_OK);
+	assert_int_equal(put(f, "_a", QUOTA), ERR_OK);
+	assert_int_equal(put(f, "_b", QUOTA), ERR_OK);
 	assert_int_equal(alarms(f).count, 0);
 }
 
@@ -161,7 +162,7 @@ static void a_write_that_is_refused_for_space_raises_an_alarm(void **state)
 	struct fixture *f = *state;
 	assert_int_equal(alarms(f).count, 0);
 	fill(f);
-	assert_int_equal(put(f, "/y", 0), ERR_QUOTA); /* the alarm exists already */
+	assert_int_equal(put(f, "_y", 0), ERR_QUOTA); /* the alarm exists already */
 	struct kv_alarm_list list = alarms(f);
 	assert_int_equal(list.count, 1);
 	assert_int_equal(list.alarms[0].kind, KV_ALARM_NOSPACE);
@@ -171,22 +172,22 @@ static void a_write_that_is_refused_for_space_raises_an_alarm(void **state)
 	assert_int_equal(fixture_grant(f, 5, 60), ERR_QUOTA);
 	fixture_reopen(f);
 	assert_int_equal(alarms(f).count, 1);
-	assert_int_equal(put(f, "/x", 0), ERR_QUOTA);
+	assert_int_equal(put(f, "_x", 0), ERR_QUOTA);
 }
 
 static void the_alarm_ends_when_a_part_of_the_quota_is_free_again(void **state)
 {
 	struct fixture *f = *state;
-	assert_int_equal(put(f, "/a", A_SIXTEENTH / 2), ERR_OK);
-	assert_int_equal(put(f, "/b", A_SIXTEENTH / 2), ERR_OK);
-	assert_int_equal(put(f, "/full", QUOTA - used(f) - 5), ERR_OK);
-	assert_int_equal(put(f, "/x", 0), ERR_QUOTA);
-	assert_int_equal(fixture_delete(f, "/a"), ERR_OK);
+	assert_int_equal(put(f, "_a", A_SIXTEENTH / 2), ERR_OK);
+	assert_int_equal(put(f, "_b", A_SIXTEENTH / 2), ERR_OK);
+	assert_int_equal(put(f, "_full", QUOTA - used(f) - 5), ERR_OK);
+	assert_int_equal(put(f, "_x", 0), ERR_QUOTA);
+	assert_int_equal(fixture_delete(f, "_a"), ERR_OK);
 	assert_int_equal(alarms(f).count, 1);
-	assert_int_equal(put(f, "/x", 0), ERR_QUOTA); /* there is space, but not enough to clear the alarm */
-	assert_int_equal(fixture_delete(f, "/b"), ERR_OK);
+	assert_int_equal(put(f, "_x", 0), ERR_QUOTA); /* there is space, but not enough to clear the alarm */
+	assert_int_equal(fixture_delete(f, "_b"), ERR_OK);
 	assert_int_equal(alarms(f).count, 0);
-	assert_int_equal(put(f, "/x", 0), ERR_OK);
+	assert_int_equal(put(f, "_x", 0), ERR_OK);
 	assert_int_equal(fixture_grant(f, 5, 60), ERR_OK);
 }
 
@@ -194,9 +195,9 @@ static void keys_that_end_with_their_lease_give_room_too(void **state)
 {
 	struct fixture *f = *state;
 	assert_int_equal(fixture_grant(f, 5, 60), ERR_OK);
-	assert_int_equal(fixture_op(f, (struct kv_op)PUT(.key = B("/l"), .value = value_of(400), .lease = 5)), ERR_OK);
-	assert_int_equal(put(f, "/full", QUOTA - used(f) - 5), ERR_OK);
-	assert_int_equal(put(f, "/x", 0), ERR_QUOTA);
+	assert_int_equal(fixture_op(f, (struct kv_op)PUT(.key = B("_l"), .value = value_of(400), .lease = 5)), ERR_OK);
+	assert_int_equal(put(f, "_full", QUOTA - used(f) - 5), ERR_OK);
+	assert_int_equal(put(f, "_x", 0), ERR_QUOTA);
 	assert_int_equal(fixture_revoke(f, 5), ERR_OK);
 	assert_int_equal(alarms(f).count, 0);
 }
@@ -205,17 +206,17 @@ static void keys_that_end_with_their_lease_give_room_too(void **state)
 static void a_store_that_is_not_full_goes_on(void **state)
 {
 	struct fixture *f = *state;
-	assert_int_equal(put(f, "/a", QUOTA), ERR_QUOTA);
+	assert_int_equal(put(f, "_a", QUOTA), ERR_QUOTA);
 	assert_int_equal(alarms(f).count, is_new() ? 0 : 1);
-	assert_int_equal(put(f, "/b", QUOTA / 2 + 1), is_new() ? ERR_OK : ERR_QUOTA);
-	assert_int_equal(put(f, "/b", 1), ERR_OK);
+	assert_int_equal(put(f, "_b", QUOTA / 2 + 1), is_new() ? ERR_OK : ERR_QUOTA);
+	assert_int_equal(put(f, "_b", 1), ERR_OK);
 	assert_int_equal(alarms(f).count, 0);
 }
 
 /* Makes the store use so many bytes. */
 static void use(struct fixture *f, int64_t size_bytes)
 {
-	assert_int_equal(put(f, "/full", (size_t)size_bytes - strlen("/full")), ERR_OK);
+	assert_int_equal(put(f, "_full", (size_t)size_bytes - strlen("_full")), ERR_OK);
 	assert_int_equal(used(f), size_bytes);
 }
 
@@ -225,16 +226,16 @@ static void the_alarm_is_on_while_less_than_a_sixteenth_is_free(void **state)
 	if (!is_new())
 		return;
 	use(f, QUOTA - A_SIXTEENTH);
-	assert_int_equal(put(f, "/x", A_SIXTEENTH), ERR_QUOTA);
+	assert_int_equal(put(f, "_x", A_SIXTEENTH), ERR_QUOTA);
 	assert_int_equal(alarms(f).count, 0);
 	use(f, QUOTA - A_SIXTEENTH + 1);
-	assert_int_equal(put(f, "/x", A_SIXTEENTH), ERR_QUOTA);
+	assert_int_equal(put(f, "_x", A_SIXTEENTH), ERR_QUOTA);
 	assert_int_equal(alarms(f).count, 1);
-	assert_int_equal(put(f, "/full", QUOTA - A_SIXTEENTH + 1 - 5), ERR_OK);
+	assert_int_equal(put(f, "_full", QUOTA - A_SIXTEENTH + 1 - 5), ERR_OK);
 	assert_int_equal(alarms(f).count, 1);
 	use(f, QUOTA - A_SIXTEENTH);
 	assert_int_equal(alarms(f).count, 0);
-	assert_int_equal(put(f, "/x", A_SIXTEENTH - 2), ERR_OK);
+	assert_int_equal(put(f, "_x", A_SIXTEENTH - 2), ERR_OK);
 }
 
 /* A restart can change a quota, and members can have different ones. */
@@ -244,10 +245,10 @@ static void the_alarm_of_each_member_ends_by_its_own_quota(void **state)
 	if (!is_new())
 		return;
 	use(f, QUOTA);
-	assert_int_equal(put(f, "/x", 0), ERR_QUOTA);
+	assert_int_equal(put(f, "_x", 0), ERR_QUOTA);
 	f->proposer = OTHER;
 	f->quota_bytes = QUOTA / 2;
-	assert_int_equal(put(f, "/x", 0), ERR_QUOTA);
+	assert_int_equal(put(f, "_x", 0), ERR_QUOTA);
 	assert_int_equal(alarms(f).count, 2);
 	use(f, QUOTA - A_SIXTEENTH);
 	assert_int_equal(alarms(f).count, 1);
@@ -262,10 +263,10 @@ static void a_cleared_alarm_lets_the_store_grow_to_its_quota(void **state)
 {
 	struct fixture *f = *state;
 	use(f, QUOTA - 10);
-	assert_int_equal(put(f, "/x", 10), ERR_QUOTA);
-	assert_int_equal(put(f, "/x", 8), ERR_QUOTA);
+	assert_int_equal(put(f, "_x", 10), ERR_QUOTA);
+	assert_int_equal(put(f, "_x", 8), ERR_QUOTA);
 	assert_int_equal(say(f, KV_ALARM_CLEAR, KV_ALARM_NOSPACE, PROPOSER, false), ERR_OK);
-	assert_int_equal(put(f, "/x", 8), ERR_OK);
+	assert_int_equal(put(f, "_x", 8), ERR_OK);
 	assert_int_equal(alarms(f).count, 0);
 }
 
@@ -277,12 +278,12 @@ static void an_alarm_is_cleared_by_hand_and_comes_again(void **state)
 	assert_int_equal(say(f, KV_ALARM_CLEAR, KV_ALARM_NOSPACE, PROPOSER, false), ERR_OK);
 	assert_int_equal(alarms(f).count, 0);
 	assert_int_equal(fixture_grant(f, 5, 60), ERR_OK);
-	assert_int_equal(put(f, "/x", 0), ERR_QUOTA);
+	assert_int_equal(put(f, "_x", 0), ERR_QUOTA);
 	assert_int_equal(alarms(f).count, 1);
 	f->quota_bytes = 2 * QUOTA; /* a larger quota works once the alarm is cleared */
-	assert_int_equal(put(f, "/x", 0), ERR_QUOTA);
+	assert_int_equal(put(f, "_x", 0), ERR_QUOTA);
 	assert_int_equal(say(f, KV_ALARM_CLEAR, KV_ALARM_NOSPACE, PROPOSER, false), ERR_OK);
-	assert_int_equal(put(f, "/x", 0), ERR_OK);
+	assert_int_equal(put(f, "_x", 0), ERR_OK);
 }
 
 /* ---- admission ---- */
@@ -290,17 +291,17 @@ static void an_alarm_is_cleared_by_hand_and_comes_again(void **state)
 static void the_first_is_decided_at_its_entry_and_the_others_before(void **state)
 {
 	struct fixture *f = *state;
-	assert_int_equal(put(f, "/full", QUOTA - 5), ERR_OK);
-	assert_int_equal(admit_put(f, "/x", 1), ERR_OK);
-	assert_int_equal(put(f, "/x", 1), ERR_QUOTA);
-	assert_int_equal(admit_put(f, "/x", 1), ERR_QUOTA);
+	assert_int_equal(put(f, "_full", QUOTA - 5), ERR_OK);
+	assert_int_equal(admit_put(f, "_x", 1), ERR_OK);
+	assert_int_equal(put(f, "_x", 1), ERR_QUOTA);
+	assert_int_equal(admit_put(f, "_x", 1), ERR_QUOTA);
 	/* If a put replaces something, only the difference counts. */
-	assert_int_equal(admit_put(f, "/full", QUOTA - 5), ERR_OK);
-	assert_int_equal(admit_put(f, "/full", QUOTA - 4), ERR_QUOTA);
-	assert_int_equal(admit(f, &(struct kv_op)PUT(.key = B("/full"), .keep_value = true)), ERR_OK);
-	assert_int_equal(admit(f, &(struct kv_op)DELETE(.range = {.start = B("/full")})), ERR_OK);
-	assert_int_equal(admit(f, &(struct kv_op)MOVE("/full", "/x")), ERR_OK);
-	const struct kv_op ops[] = {DELETE(.range = {.start = B("/full")}), PUT(.key = B("/d/"), .attr = B("0"))};
+	assert_int_equal(admit_put(f, "_full", QUOTA - 5), ERR_OK);
+	assert_int_equal(admit_put(f, "_full", QUOTA - 4), ERR_QUOTA);
+	assert_int_equal(admit(f, &(struct kv_op)PUT(.key = B("_full"), .keep_value = true)), ERR_OK);
+	assert_int_equal(admit(f, &(struct kv_op)DELETE(.range = {.start = B("_full")})), ERR_OK);
+	assert_int_equal(admit(f, &(struct kv_op)MOVE("_full", "_x")), ERR_OK);
+	const struct kv_op ops[] = {DELETE(.range = {.start = B("_full")}), PUT(.key = B("/d/"), .attr = B("0"))};
 	const struct kv_txn txn = {.success = ops, .success_count = 2};
 	assert_int_equal(admit(f, &(struct kv_op){.kind = KV_TXN, .txn = &txn}), ERR_OK);
 }
@@ -310,38 +311,38 @@ static void the_first_is_decided_at_its_entry_and_the_others_before(void **state
 static void nospace_by_hand_stops_puts_until_it_is_cleared(void **state)
 {
 	struct fixture *f = *state;
-	assert_int_equal(put(f, "/a", 1), ERR_OK);
+	assert_int_equal(put(f, "_a", 1), ERR_OK);
 	assert_int_equal(say(f, KV_ALARM_RAISE, KV_ALARM_NOSPACE, 99, false), ERR_OK);
 	assert_int_equal(say(f, KV_ALARM_RAISE, KV_ALARM_NOSPACE, 99, false), ERR_OK); /* no change */
 	assert_int_equal(alarms(f).count, 1);
-	assert_int_equal(put(f, "/a", 0), ERR_QUOTA); /* even if it would shrink */
-	assert_int_equal(admit_put(f, "/a", 0), ERR_QUOTA);
+	assert_int_equal(put(f, "_a", 0), ERR_QUOTA); /* even if it would shrink */
+	assert_int_equal(admit_put(f, "_a", 0), ERR_QUOTA);
 	assert_int_equal(fixture_grant(f, 5, 60), ERR_QUOTA);
 	assert_int_equal(fixture_compact(f, 2), ERR_OK);
-	assert_int_equal(fixture_delete(f, "/a"), ERR_OK);
+	assert_int_equal(fixture_delete(f, "_a"), ERR_OK);
 	assert_int_equal(alarms(f).count, 1); /* there is space, but only the operator can clear it */
 	assert_int_equal(say(f, KV_ALARM_CLEAR, KV_ALARM_NOSPACE, 99, false), ERR_OK);
-	assert_int_equal(put(f, "/a", 1), ERR_OK);
+	assert_int_equal(put(f, "_a", 1), ERR_OK);
 	assert_int_equal(say(f, KV_ALARM_RAISE, KV_ALARM_NOSPACE, 99, true), ERR_INVALID);
 }
 
 static void corrupt_by_hand_stops_all_changes(void **state)
 {
 	struct fixture *f = *state;
-	assert_int_equal(put(f, "/a", 1), ERR_OK);
+	assert_int_equal(put(f, "_a", 1), ERR_OK);
 	assert_int_equal(fixture_grant(f, 4, 60), ERR_OK);
 	assert_int_equal(say(f, KV_ALARM_RAISE, KV_ALARM_CORRUPT, 99, false), ERR_OK);
-	assert_int_equal(put(f, "/a", 0), ERR_CORRUPT);
-	assert_int_equal(fixture_delete(f, "/a"), ERR_CORRUPT);
+	assert_int_equal(put(f, "_a", 0), ERR_CORRUPT);
+	assert_int_equal(fixture_delete(f, "_a"), ERR_CORRUPT);
 	assert_int_equal(fixture_compact(f, 2), ERR_CORRUPT);
 	assert_int_equal(fixture_grant(f, 5, 60), ERR_CORRUPT);
 	assert_int_equal(fixture_revoke(f, 4), ERR_CORRUPT);
-	assert_int_equal(admit(f, &(struct kv_op)DELETE(.range = {.start = B("/a")})), ERR_CORRUPT);
-	assert_int_equal(fixture_op(f, (struct kv_op)RANGE(.range = {.start = B("/a")})), ERR_OK);
+	assert_int_equal(admit(f, &(struct kv_op)DELETE(.range = {.start = B("_a")})), ERR_CORRUPT);
+	assert_int_equal(fixture_op(f, (struct kv_op)RANGE(.range = {.start = B("_a")})), ERR_OK);
 	fixture_reopen(f);
-	assert_int_equal(fixture_delete(f, "/a"), ERR_CORRUPT);
+	assert_int_equal(fixture_delete(f, "_a"), ERR_CORRUPT);
 	assert_int_equal(say(f, KV_ALARM_CLEAR, KV_ALARM_CORRUPT, 99, false), ERR_OK);
-	assert_int_equal(fixture_delete(f, "/a"), ERR_OK);
+	assert_int_equal(fixture_delete(f, "_a"), ERR_OK);
 }
 
 /* The member that differs has stopped serving. The others continue. */
@@ -350,9 +351,9 @@ static void corrupt_by_itself_is_shown_and_stops_nothing(void **state)
 	struct fixture *f = *state;
 	assert_int_equal(say(f, KV_ALARM_RAISE, KV_ALARM_CORRUPT, 99, true), ERR_OK);
 	assert_int_equal(alarms(f).count, 1);
-	assert_int_equal(put(f, "/a", 1), ERR_OK);
+	assert_int_equal(put(f, "_a", 1), ERR_OK);
 	assert_int_equal(say(f, KV_ALARM_RAISE, KV_ALARM_CORRUPT, 99, false), ERR_OK);
-	assert_int_equal(put(f, "/a", 1), ERR_CORRUPT);
+	assert_int_equal(put(f, "_a", 1), ERR_CORRUPT);
 }
 
 static void alarms_of_a_removed_member_that_differed_go_with_it(void **state)

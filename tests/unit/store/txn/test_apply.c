@@ -263,7 +263,7 @@ static void stats_are_exact(void **state)
 	assert_int_equal(kv_stats(view, &stats), ERR_OK);
 	kv_view_close(view);
 	assert_int_equal(stats.keys, 2);
-	assert_int_equal(stats.value_bytes, 2 + 5 + 3 + 2 + 3);
+	assert_int_equal(stats.value_bytes, 2 + 5 + 3 + 2 + 3 + (fixture_version >= KV_CLUSTER_SAFE ? 2 : 0));
 }
 
 /* ---- admission ---- */
