@@ -14,6 +14,7 @@
 #include "base/map.h"
 #include "base/memory.h"
 #include "base/random.h"
+#include "store/weight.h"
 
 enum { PENDING_TRY_BITS = 16 }; /* an attempt consists of the sequence and the low bits of the number of its tries */
 
@@ -25,6 +26,7 @@ struct proposal {
 	bool opens_session;
 	uint64_t sequence, session; /* session: as encoded in the command */
 	struct blob *command;
+	size_t weight_bytes; /* of the directories in its keys, which take as long to apply as so much data */
 	uint64_t deadline_ns, shown_until_ns;
 	uint64_t added_ns; /* of a transaction; otherwise 0 */
 	replica_proposed done;
@@ -104,7 +106,7 @@ static void pending_remove(struct pending *pending, struct proposal *proposal)
 	TAILQ_REMOVE(&pending->in_order, proposal, in_order);
 	map_remove(&pending->by_sequence, proposal->sequence);
 	pending->was_active = true;
-	pending->size_bytes -= blob_bytes(proposal->command).size;
+	pending->size_bytes -= blob_bytes(proposal->command).size + proposal->weight_bytes;
 }
 
 /* The mutex is held. */
@@ -150,6 +152,7 @@ static struct proposal *pending_register(struct pending *pending, struct kv_comm
 	TAILQ_INSERT_TAIL(&pending->in_order, proposal, in_order);
 	map_set(&pending->by_sequence, proposal->sequence, proposal);
 	pending->was_active = true;
+	pending->size_bytes += proposal->weight_bytes;
 	pending->writers = MAX(pending->writers, pending->by_sequence.count);
 	command->session = proposal->session;
 	command->sequence = proposal->sequence;
@@ -194,7 +197,9 @@ static enum err pending_queue(struct pending *pending, struct proposal *proposal
 enum err pending_add(struct pending *pending, const struct kv_command *command, uint64_t deadline_ns,
                      replica_proposed done, void *argument)
 {
-	const struct proposal from = {.deadline_ns = deadline_ns,
+	size_t weight_bytes = command->kind == KV_COMMAND_TXN ? weight_of_txn(&command->txn) : 0;
+	const struct proposal from = {.weight_bytes = MIN(weight_bytes, (size_t)WEIGHT_REVISION_MAX),
+	                              .deadline_ns = deadline_ns,
 	                              .shown_until_ns = command->is_shown ? deadline_ns : 0,
 	                              .added_ns = command->kind == KV_COMMAND_TXN ? clock_steady_ns() : 0,
 	                              .done = done,

@@ -28,7 +28,7 @@ PARTS = {
                      "store/dump/load.h", "store/dump/fill.h", "store/object/attr.h", "store/object/lock_record.h",
                      "store/weight.h"],
     "replica": ["base/", "base/tls/tls.h", "raft/raft.h", "store/kv.h", "store/store.h", "store/raftlog/raftlog.h",
-                "store/mirror.h", "store/object/", "store/backup/backup.h"],
+                "store/mirror.h", "store/weight.h", "store/object/", "store/backup/backup.h"],
     "fs": ["base/", "replica/replica.h", "store/kv.h", "store/weight.h", "store/object/"],
     "api": ["base/", "base/tls/tls.h", "replica/replica.h", "store/kv.h", "store/subtree/tree.h",
             "store/object/lock_record.h", "store/object/profile.h", "store/backup/backup.h", "replica/census/record.h",

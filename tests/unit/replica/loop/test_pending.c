@@ -235,6 +235,26 @@ static void a_stale_session_is_replaced_and_the_proposal_made_again(void **state
 	pending_free(pending);
 }
 
+static void short_commands_with_deep_keys_count_as_large_ones(void **state)
+{
+	enum { KEY_BYTES = 4000, WEIGHT_BYTES = KEY_BYTES * KEY_BYTES / 2 };
+	static struct answer answers[PENDING_COUNT_MAX];
+	static char key[KEY_BYTES];
+	struct pending *pending = pending_with_session();
+	struct kv_op op = {.kind = KV_PUT, .put.key = bytes_of(memset(key, '/', sizeof key), sizeof key)};
+	struct kv_command command = {.kind = KV_COMMAND_TXN, .txn = {.success = &op, .success_count = 1}};
+	size_t count = 0;
+	while (pending_add(pending, &command, FAR_NS, answered, &answers[count]) == ERR_OK &&
+	       count < PENDING_COUNT_MAX - 1)
+		count++;
+	assert_in_range(count, 1, PENDING_BYTES_MAX / WEIGHT_BYTES);
+	assert_int_not_equal(take(pending, 1), 0);
+	pending_finish(pending, pending_match(pending, SESSION, 1), result_new(ERR_OK));
+	assert_int_equal(pending_add(pending, &command, FAR_NS, answered, &answers[count]), ERR_OK);
+	pending_stop(pending);
+	pending_free(pending);
+}
+
 static void their_number_is_bounded_and_done_below_follows(void **state)
 {
 	struct pending *pending = pending_with_session();
@@ -374,6 +394,7 @@ int main(void)
 	    cmocka_unit_test(another_leader_is_asked_with_the_same_sequence),
 	    cmocka_unit_test(without_a_session_only_the_asking_for_one_is_tried),
 	    cmocka_unit_test(a_stale_session_is_replaced_and_the_proposal_made_again),
+	    cmocka_unit_test(short_commands_with_deep_keys_count_as_large_ones),
 	    cmocka_unit_test(their_number_is_bounded_and_done_below_follows),
 	    cmocka_unit_test(a_snapshot_answers_what_it_skipped),
 	    cmocka_unit_test(many_writers_are_gathered_and_one_or_two_never_wait),
