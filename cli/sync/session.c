@@ -251,7 +251,7 @@ enum cli_exit session_look_again(struct session *session)
 bool session_is_private(const struct session *session, const struct name *name, enum side side)
 {
 	bool is_reachable =
-	    side == SIDE_LOCAL ? session->round.source.is_reachable : session->cluster.facts.is_reachable;
+	    side == SIDE_LOCAL ? session->round.source.is_reachable : session->cluster.facts.private_directory == NULL;
 	bool is_private = !is_reachable || (name->at[side].mode & S_IROTH) == 0;
 	while ((name = name->parent) != NULL)
 		is_private |= (name->at[side].mode & S_IXOTH) == 0;

@@ -51,9 +51,16 @@ static enum cause_code cluster_distrust(const Etcfs__Control__SyncEntry *entry, 
 	return odd == CAUSE_SETUID ? CAUSE_KEY_SETUID : odd != CAUSE_NONE ? CAUSE_KEY_SPECIAL : CAUSE_NONE;
 }
 
-/* Checks a directory above the synced key. Anybody may add keys to the root, but those keys count as shared. */
-static enum err cluster_check_way(struct cluster *cluster, const Etcfs__Control__SyncEntry *entry,
-                                  struct problem *problem)
+/* A group or an ACL can only write if the group's bits, which are the mask of an ACL, allow that. */
+static bool cluster_is_roots_alone(const Etcfs__Control__SyncEntry *entry)
+{
+	return entry->uid == 0 && !entry->shared && (entry->mode & (S_IWGRP | S_IWOTH)) == 0;
+}
+
+/* Checks a directory above the synced key. Anybody may add keys to the root, but those keys count as shared. The group
+ * and the ACL of such a directory are never installed, so they matter only if they let somebody write. */
+static enum err cluster_check_way(struct cluster *cluster, const struct cluster_listing *listing,
+                                  const Etcfs__Control__SyncEntry *entry, struct problem *problem)
 {
 	AUTO_ARENA struct arena arena = {0};
 	if (!S_ISDIR(entry->mode) && cluster_is_foreign(entry))
@@ -61,8 +68,10 @@ static enum err cluster_check_way(struct cluster *cluster, const Etcfs__Control_
 	Etcfs__Control__SyncEntry judged = *entry;
 	judged.shared &= entry->key.len > 1;
 	const char *key = arena_dup_string(&arena, proto_bytes(entry->key));
-	const char *distrust = cause_of(cluster_distrust(&judged, &arena)).text;
-	cluster->facts.is_reachable &= (entry->mode & S_IXOTH) != 0;
+	const char *distrust =
+	    cluster_is_roots_alone(&judged) ? NULL : cause_of(cluster_distrust(&judged, &arena)).text;
+	if ((entry->mode & S_IXOTH) == 0 && cluster->facts.private_directory == NULL)
+		cluster->facts.private_directory = arena_format(listing->names->arena, "%s", key);
 	if (!S_ISDIR(entry->mode))
 		return problem_set(
 		    problem, "%s in the cluster is not a directory; remove it, or choose another key with --as", key);
@@ -149,7 +158,11 @@ static enum err cluster_add(struct cluster *cluster, const struct cluster_listin
 	const struct owner *owner = owners_find(listing->owners, text);
 	version.mode = S_ISLNK(entry->mode) ? S_IFLNK | ACCESSPERMS : entry->mode;
 	version.owner = owner != NULL ? owner->text : arena_format(listing->names->arena, "%s", text);
-	facts->refusals[SIDE_CLUSTER] = cause_of(cluster_distrust(entry, &arena));
+	facts->is_roots_alone = cluster_is_roots_alone(entry);
+	/* The keys of accounts are not installed as files, so it only matters who can write to them. */
+	bool is_trusted =
+	    synced_is_users(listing->synced) && facts->is_roots_alone && disk_refuse_mode(entry->mode) == CAUSE_NONE;
+	facts->refusals[SIDE_CLUSTER] = is_trusted ? NO_CAUSE : cause_of(cluster_distrust(entry, &arena));
 	bool is_known = !S_ISDIR(entry->mode) && name->saved.stamps[SIDE_CLUSTER] == (uint64_t)entry->revision &&
 	                mark != TEMPLATE_MARKED && name->saved.templating == TEMPLATING_NONE;
 	if (!is_known && !S_ISDIR(entry->mode))
@@ -213,7 +226,7 @@ static enum err cluster_list_entry(struct cluster *cluster, const struct cluster
 	AUTO_ARENA struct arena arena = {0};
 	size_t top = strlen(listing->synced->key);
 	if (entry->key.len < top)
-		return cluster_check_way(cluster, entry, problem);
+		return cluster_check_way(cluster, listing, entry, problem);
 	const char *text = arena_dup_string(&arena, bytes_from(proto_bytes(entry->key), top));
 	bool is_top = entry->key.len <= top + 1, is_text = strlen(text) == entry->key.len - top;
 	struct name *parent = is_top || !is_text ? NULL : cluster_find_parent(listing->names, text, &arena);
@@ -367,7 +380,7 @@ enum err cluster_list(struct cluster *cluster, const struct cluster_listing *lis
 	const char *key = listing->synced->key;
 	if (cluster->status->cluster_id[0] == '\0')
 		return problem_of(ERR_STALE_SESSION, ret_problem, "the node has not connected to its cluster yet");
-	cluster->facts.is_reachable = true;
+	cluster->facts.private_directory = NULL;
 	cluster->warning = NULL;
 	cluster->returned_revision = 0;
 	cluster->machine = NULL;

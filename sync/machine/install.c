@@ -119,15 +119,16 @@ enum err install_stage(const struct install *install, struct name *name, const s
 	static uint32_t slot_count;
 	name->saved.staged.slot = ++slot_count;
 	name->saved.staged.old = *old;
-	name->saved.staged.is_partial = name_is_partial(name) || name->decision.lacks_new_owner;
+	name->saved.staged.is_partial = name_is_partial(name) || name_gives_only_content(name, SIDE_CLUSTER);
 	name->saved.staged.new = name_is_partial(name) ? name->decision.partial.version : name->at[SIDE_CLUSTER];
 	name->saved.staged.inode = 0;
 	version_set_content(&name->saved.staged.new, content);
 	if (name->decision.doubt == DOUBT_KEEPS_OWNER && old->mode != 0 && !name_is_refused(name, SIDE_LOCAL))
 		name->saved.staged.new.owner = old->owner;
-	if (name->decision.lacks_new_owner) { /* the new mode is meant for the new owner */
-		name->saved.staged.new.owner = old->owner;
-		name->saved.staged.new.mode = name->base.mode;
+	if (name_gives_only_content(name, SIDE_CLUSTER)) { /* the new mode is meant for another owner, group or ACL */
+		const struct version *known = S_ISREG(name->base.mode) ? &name->base : old;
+		name->saved.staged.new.owner = name->decision.keeps_ids ? old->owner : known->owner;
+		name->saved.staged.new.mode = known->mode;
 	}
 	if (name->saved.staged.new.mode == 0 || (name_is_directory(name) && old->mode != 0))
 		return ERR_OK;

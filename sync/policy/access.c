@@ -79,6 +79,60 @@ static bool access_is_renamed(const struct names *names, const struct name *name
 	return false;
 }
 
+static bool access_has_line(struct bytes content, struct bytes wanted)
+{
+	for (struct bytes line; (line = access_next_line(&content)).size != 0;)
+		if (bytes_equal(line, wanted))
+			return true;
+	return false;
+}
+
+/* False: the file has changed since it was listed. */
+static bool access_read(const struct policy *policy, const struct name *name, enum side side, struct arena *arena,
+                        struct bytes *ret_content)
+{
+	return policy->ask->read(policy->source, name, side, arena, ret_content, &(struct problem){0}) == ERR_OK;
+}
+
+/* A sudo rule that has moved to another file is still in force. That file may stay on hold, so removing the rule from
+ * the old one could lock an administrator out. */
+static bool access_loses_rule(const struct policy *policy, const struct name *name, enum side from,
+                              const struct bytes contents[SIDES])
+{
+	AUTO_ARENA struct arena arena = {0};
+	const char *rules = arena_dup_string(&arena, contents[from]);
+	FOR_EACH_NAME(other, policy->names) {
+		struct bytes content;
+		if (other != name && other->facts.access == ACCESS_SUDOERS && strchr(other->text, '.') == NULL &&
+		    !name_is_same(other) && !name_is_base(other, from) &&
+		    access_read(policy, other, from, &arena, &content))
+			rules = arena_format(&arena, "%s\n%s", rules, arena_dup_string(&arena, content));
+	}
+	struct bytes rest = contents[side_other(from)];
+	for (struct bytes line; (line = access_next_line(&rest)).size != 0;)
+		if (!access_has_line(bytes_of_string(rules), line))
+			return true;
+	return false;
+}
+
+enum removal access_find_removal(const struct policy *policy, const struct name *name, enum side from)
+{
+	AUTO_ARENA struct arena arena = {0};
+	enum side target = side_other(from);
+	struct bytes contents[SIDES];
+	if (!name_controls_access(name) || name_is_directory(name) || !name_exists(name, target) ||
+	    !access_read(policy, name, from, &arena, &contents[from]) ||
+	    !access_read(policy, name, target, &arena, &contents[target]))
+		return REMOVAL_NONE;
+	/* In sshd's RevokedKeys file, it is the new lines that take access away. */
+	struct bytes old = contents[name->facts.lists_revoked ? from : target];
+	struct bytes new = contents[name->facts.lists_revoked ? target : from];
+	if (!access_drops_any_line(old, new) ||
+	    (name->facts.access == ACCESS_SUDOERS && !access_loses_rule(policy, name, from, contents)))
+		return REMOVAL_NONE;
+	return access_drops_any_line(new, old) ? REMOVAL_WITH_OTHER_CHANGES : REMOVAL_ONLY;
+}
+
 /* In sshd's RevokedKeys file, it is a new line that takes access away. A binary revocation list has no real lines, so
  * each of its changes counts. */
 bool access_is_revoked(const struct policy *policy, const struct name *name)

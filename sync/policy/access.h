@@ -18,5 +18,7 @@ bool access_drops_any_line(struct bytes old, struct bytes new);
 /* Whether applying the cluster's version would remove a line from this access file. False if that would also replace
  * a local change. */
 bool access_loses_lines(const struct policy *policy, const struct name *name);
+/* Whether copying this side's content, or its deletion, would take access away on the other side. */
+enum removal access_find_removal(const struct policy *policy, const struct name *name, enum side from);
 /* Whether the step of a file takes access away. Replacing a file that has come back from a backup does. */
 bool access_is_revoked(const struct policy *policy, const struct name *name);

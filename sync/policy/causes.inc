@@ -112,18 +112,19 @@ CAUSE(KEY_NOT_ROOTS, "key-not-roots", RULE, WHEN_FIXED, PUSH, "Review it, and gi
 CAUSE(KEY_SHARED, "key-shared", RULE, WHEN_FIXED, PUSH, "Delete the key, and create the file on the mount.",
       "etcd clients can change its key in the cluster, so it is not trusted; delete the key and recreate the file on "
       "the mount")
-CAUSE(KEY_ACL, "key-acl", RULE, WHEN_FIXED, PUSH, "Remove the ACL on the mount.",
+CAUSE(KEY_ACL, "key-acl", RULE, WHEN_FIXED, PUSH | REVOCATION, "Remove the ACL on the mount.",
       "its key in the cluster has an access control list, which cannot be synced; remove the ACL on the mount")
 CAUSE(KEY_SPECIAL, "key-special-file", RULE, WHEN_FIXED, PUSH, "Remove it on the mount.",
       "it is not a regular file, a directory or a symbolic link")
-CAUSE(KEY_SETUID, "key-setuid", RULE, WHEN_FIXED, PUSH, "Clear the bit on the mount.",
+CAUSE(KEY_SETUID, "key-setuid", RULE, WHEN_FIXED, PUSH | REVOCATION, "Clear the bit on the mount.",
       "it has the setuid or setgid bit set, and such files cannot be synced")
 CAUSE(MASKED, "masked-in-cluster", RULE, WHEN_FIXED, PUSH, "Push the unit's real file.",
-      "the unit is masked in the cluster, but masks are not synced; run 'etcfs sync push' on this file")
-CAUSE(PRIVATE_IN_CLUSTER, "private-in-cluster", RULE, WHEN_FIXED, PUSH, "Run 'chmod 700' on the local parent.",
-      "it is in a private directory in the cluster, but all users could read it here; run 'chmod 700' on the local "
-      "directory")
-CAUSE(OWNER_MISSING, "owner-missing", RULE, WHEN_FIXED, PUSH, "Create the missing user or group.",
+      "the unit is masked or linked in the cluster, but such links are not synced; run 'etcfs sync push' on this file")
+CAUSE(PRIVATE_IN_CLUSTER, "private-in-cluster", RULE, WHEN_FIXED, PUSH | REVOCATION,
+      "Run 'chmod o+x' on that directory on the mount.",
+      "its parent directory {key} in the cluster is private, but all users could read the file here; give secret "
+      "files a private mode of their own, and then run 'chmod o+x' on that directory on the mount")
+CAUSE(OWNER_MISSING, "owner-missing", RULE, WHEN_FIXED, PUSH | REVOCATION, "Create the missing user or group.",
       "it is owned by {owner}, but that user or group does not exist on this machine; create the missing account")
 CAUSE(OWNER_UNKNOWN, "owner-unknown", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Push to keep the local owner, or pull to give it to root.",
@@ -245,7 +246,7 @@ CAUSE(BAD_LOCATION, "location-unavailable", ERROR, WHEN_FIXED, NOTHING,
       "Correct the mount or directory that the message names.", "{problem}")
 CAUSE(NOT_SYNCABLE, "not-syncable", ERROR, WHEN_FIXED, NOTHING, "Stop syncing the path, or add single files.",
       "{problem}")
-CAUSE(BAD_KEY, "key-unusable", ERROR, WHEN_FIXED, NOTHING, "Repair the key on the mount, or split a huge path.",
+CAUSE(BAD_KEY, "key-unusable", ERROR, WHEN_FIXED, NOTHING, "Correct the key or profile that the message names.",
       "{problem}")
 CAUSE(NOT_IN_CLUSTER, "not-in-cluster", RULE, WHEN_FIXED, PUSH, "Push on the member that has the right files.",
       "{key} does not exist in the cluster, and a new machine never publishes its own files automatically; run 'etcfs "

@@ -34,8 +34,9 @@ struct cluster_facts {
 	bool has_quorum, is_observer, is_read_only;
 	/* From the listing: */
 	uint64_t file_bytes_max;
+	/* The first directory above the key that not all users may pass. NULL: there is none. */
+	const char *private_directory;
 	bool has_traces;           /* a file is a template, or was one */
-	bool is_reachable;         /* all users may pass the directories above the key */
 	bool was_emptied;          /* etcfs sync has removed the last file of the key at some time */
 	bool removal_is_confirmed; /* no files are left, and etcfs sync has removed those that have a base here */
 	struct {

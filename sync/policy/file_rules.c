@@ -57,9 +57,8 @@ static void files_find_revocations(const struct policy *policy)
 	FOR_EACH_NAME(name, policy->names) {
 		if (name_is_copied(name))
 			name->decision.is_revocation = access_is_revoked(policy, name);
-		if (name_is_to_apply(name) && name->decision.lacks_new_owner)
-			name->decision.cause =
-			    cause_with(policy->arena, CAUSE_OWNER_MISSING, name->at[SIDE_CLUSTER].owner);
+		if (name_is_to_apply(name) && name_gives_only_content(name, SIDE_CLUSTER))
+			name->decision.cause = name->decision.passed[SIDE_CLUSTER];
 	}
 }
 

@@ -131,6 +131,24 @@ bool name_is_settled(const struct name *name)
 	       name_is_base(name, SIDE_LOCAL) && name_is_base(name, SIDE_CLUSTER);
 }
 
+struct version name_published_version(const struct name *name)
+{
+	struct version version = name->at[SIDE_LOCAL];
+	if (name_gives_only_content(name, SIDE_LOCAL)) {
+		version.mode = name->base.mode;
+		version.owner = name->base.owner;
+	}
+	return version;
+}
+
+/* The group's bits are also the mask of an ACL. Only the user is compared, because the group cannot write. */
+bool name_has_new_writers(const struct name *name)
+{
+	const struct version *local = &name->at[SIDE_LOCAL];
+	return local->mode == 0 || name->base.mode == 0 || (local->mode & (S_IWGRP | S_IWOTH)) != 0 ||
+	       strncmp(local->owner, name->base.owner, strcspn(local->owner, ":") + 1) != 0;
+}
+
 /* Most waits are short, and the policy gives them no cause of their own. */
 struct cause name_cause(const struct name *name)
 {

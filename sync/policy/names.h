@@ -124,6 +124,7 @@ struct facts {
 	bool has_skipped[SIDES];      /* it is a directory with files in it that are not synced */
 	struct cause refusals[SIDES]; /* why that side's version cannot be copied, as for a file with an ACL */
 	bool is_ignored;              /* it stays as it is on both sides */
+	bool is_roots_alone;          /* only root can change its key, whatever group or ACL that has */
 	/* These three are known only if the name is not settled. */
 	enum access access;
 	bool lists_revoked;   /* it is sshd's RevokedKeys file */
@@ -157,14 +158,19 @@ enum step { STEP_NONE, STEP_PUBLISH, STEP_APPLY, STEP_WAIT, STEP_HOLD };
 /* What happens if a key names no owner, and the local file is not root's: sync/policy/refusal.c. */
 enum doubt { DOUBT_NONE, DOUBT_HELD, DOUBT_KEEPS_OWNER };
 
+/* What a new version of an access file does to the people that it lists: sync/policy/access.h. */
+enum removal { REMOVAL_NONE, REMOVAL_WITH_OTHER_CHANGES, REMOVAL_ONLY };
+
 /* What this round does with a name. Only sync/policy/ writes it, which the lint enforces. */
 struct decision {
 	enum step step;
 	struct cause cause;           /* a file that is being written waits, but its mark is still shown as a hold */
 	struct cause refusals[SIDES]; /* those of the facts, or the policy's own */
 	enum doubt doubt;
+	enum removal removal; /* of its step */
+	/* Refusals that a revocation passes. Only that side's content is copied, and the file then stays on hold. */
+	struct cause passed[SIDES];
 	bool keeps_ids;        /* its owner has no account here, so the new file gets the local file's uid and gid */
-	bool lacks_new_owner;  /* only the cluster's content is installed, and the file then stays on hold */
 	struct bytes template; /* the template with the local edit merged in, if that is what is published */
 	struct {
 		struct version version; /* mode 0: the cluster's version is applied as it is */
@@ -231,6 +237,10 @@ bool name_is_settled(const struct name *name);
 bool name_is_directory(const struct name *name);
 /* The path or the key, without a '/' at its end. */
 const char *name_path(const struct name *name, const char *top, struct arena *arena);
+/* What the cluster gets if the name is published. */
+struct version name_published_version(const struct name *name);
+/* Whether the local version may let somebody write who could not write to the base. */
+bool name_has_new_writers(const struct name *name);
 /* Why a pending name is not the same on both sides. */
 struct cause name_cause(const struct name *name);
 
@@ -290,6 +300,11 @@ static inline bool name_is_deleted_in_cluster(const struct name *name)
 static inline bool name_is_refused(const struct name *name, enum side side)
 {
 	return name->decision.refusals[side].code != CAUSE_NONE;
+}
+
+static inline bool name_gives_only_content(const struct name *name, enum side from)
+{
+	return name->decision.passed[from].code != CAUSE_NONE;
 }
 
 static inline bool name_is_held(const struct name *name)

@@ -38,6 +38,16 @@ void outcome_done(struct name *name, enum side from)
 	name->decision.is_done = true;
 }
 
+void outcome_published(struct name *name)
+{
+	const struct version whole = name->at[SIDE_LOCAL];
+	name->at[SIDE_LOCAL] = name_published_version(name);
+	outcome_done(name, SIDE_LOCAL);
+	name->at[SIDE_LOCAL] = whole;
+	if (!name_is_base(name, SIDE_LOCAL))
+		name->decision.cause = name->decision.passed[SIDE_LOCAL];
+}
+
 void outcome_partly_done(struct name *name, const struct version *installed)
 {
 	const struct version whole = name->at[SIDE_CLUSTER];

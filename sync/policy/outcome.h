@@ -8,6 +8,8 @@
 void outcome_recall(struct name *name, struct cause cause);
 /* The step was made: both sides have the version of `from`. */
 void outcome_done(struct name *name, enum side from);
+/* The cluster has name_published_version(). If that is only the content, the rest stays on hold. */
+void outcome_published(struct name *name);
 /* A part of the cluster's version was installed. It becomes the base, so it is never published as a local edit. */
 void outcome_partly_done(struct name *name, const struct version *installed);
 /* The step cannot be made. The cause's class says whether the name is held or waits; without a cause, it waits. If

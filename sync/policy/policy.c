@@ -20,6 +20,10 @@ enum { POLICY_OPEN_MS = 60 * 1000 /* a file that stays open for writing so long 
 
 static void policy_fit_tree(const struct policy *policy)
 {
+	FOR_EACH_NAME(name, policy->names)
+		if (name_is_copied(name))
+			name->decision.removal = access_find_removal(
+			    policy, name, name->decision.step == STEP_PUBLISH ? SIDE_LOCAL : SIDE_CLUSTER);
 	tree_fit(policy->names);
 }
 
@@ -44,7 +48,7 @@ static const struct rule {
 	void (*pass)(const struct policy *policy);
 } policy_rules[] = {
     /* 1. Which version is the right one? */
-    {.compare = compare_ignored},    /* masked units and private keys stay as they are */
+    {.compare = compare_ignored},    /* systemd's links and private keys stay as they are */
     {.compare = compare_overridden}, /* a new version of an access file replaces any local change */
     {.compare = compare_busy},       /* a file that is being written waits */
     {.compare = compare_untested},   /* a local edit has to pass its test, even if the cluster already has it */

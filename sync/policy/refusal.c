@@ -8,6 +8,68 @@
 #include <sys/stat.h>
 
 #include "store/object/sync_attr.h"
+#include "sync/policy/access.h"
+
+/*
+ * ---- revocations ----
+ *
+ * Many refusals are about a file's mode, group, ACL or directory, and cast no doubt on its content. One `setfacl -R` or
+ * `chmod` causes them for all files, so they must not keep access alive. If a new version removes access, its content
+ * is therefore copied, with the mode and the owner that were last synced. The hold then continues.
+ */
+
+/* A version must be new, except that the cluster's also replaces a file that has come back from a backup. */
+static enum removal refusal_find_removal(const struct policy *policy, const struct name *name, enum side from)
+{
+	const struct version *version = &name->at[from];
+	bool is_new = !version_has_content_of(version, &name->base) ||
+	              (from == SIDE_CLUSTER && name->saved.mark == CAUSE_RESTORED);
+	bool has_attributes = S_ISREG(name->base.mode) || (from == SIDE_CLUSTER && S_ISREG(name->at[SIDE_LOCAL].mode));
+	if (!is_new || !has_attributes || name->decision.is_chosen || (version->mode != 0 && !S_ISREG(version->mode)))
+		return REMOVAL_NONE;
+	return access_find_removal(policy, name, from);
+}
+
+/* If another user can now write to the local file, that user must not be able to add a key on all machines. */
+static struct cause refusal_pass_local(const struct policy *policy, struct name *name, struct cause cause)
+{
+	enum removal removal = refusal_find_removal(policy, name, SIDE_LOCAL);
+	if (removal == REMOVAL_NONE || (removal != REMOVAL_ONLY && name_has_new_writers(name)))
+		return cause;
+	name->decision.passed[SIDE_LOCAL] = cause;
+	return NO_CAUSE;
+}
+
+/* The cluster has at most changed the file's attributes, so a local revocation may be published. Of the marks, only
+ * CAUSE_REVERTED can still turn out to be an edit. After a lost answer, any new revision is a conflict. */
+static bool refusal_yields_to_edit(const struct policy *policy, const struct name *name)
+{
+	const struct saved *saved = &name->saved;
+	return (saved->mark == CAUSE_NONE || saved->mark == CAUSE_REVERTED) &&
+	       (!saved->publishing.is_open || saved->publishing.stamp == saved->stamps[SIDE_CLUSTER]) &&
+	       version_has_content_of(&name->at[SIDE_CLUSTER], &name->base) &&
+	       refusal_find_removal(policy, name, SIDE_LOCAL) != REMOVAL_NONE;
+}
+
+/* A refusal of the cluster's version also stops publications, so this considers both directions. That version becomes
+ * the base if it would otherwise win a conflict with a local revocation, now or later. */
+static struct cause refusal_pass_cluster(const struct policy *policy, struct name *name, struct cause cause)
+{
+	if (refusal_find_removal(policy, name, SIDE_CLUSTER) != REMOVAL_NONE) {
+		name->decision.passed[SIDE_CLUSTER] = cause;
+		return NO_CAUSE;
+	}
+	bool yields = refusal_yields_to_edit(policy, name);
+	if (yields ||
+	    (name_controls_access(name) && name_is_same(name) && !S_ISREG(name->base.mode) && !name->facts.is_busy))
+		name->base = name->at[SIDE_CLUSTER];
+	return yields ? NO_CAUSE : cause;
+}
+
+static bool refusal_is_about_attributes(struct cause cause)
+{
+	return cause.code == CAUSE_ACL || cause.code == CAUSE_OWNER_UNNAMED || cause.code == CAUSE_SETUID;
+}
 
 /* ---- the local version ---- */
 
@@ -16,7 +78,7 @@
  * because the file was rewritten with the default mode. */
 static bool refusal_would_expose(const struct policy *policy, const struct name *name)
 {
-	if (policy->is_reachable || !policy->cluster->is_reachable || !name_exists(name, SIDE_LOCAL) ||
+	if (policy->is_reachable || policy->cluster->private_directory != NULL || !name_exists(name, SIDE_LOCAL) ||
 	    (name->facts.access == ACCESS_KEYS && name->base.mode != 0))
 		return false;
 	while (name->parent != NULL)
@@ -38,7 +100,7 @@ static struct cause refusal_of_local_top(const struct policy *policy, const stru
 	return NO_CAUSE;
 }
 
-static struct cause refusal_of_local(const struct policy *policy, const struct name *name)
+static struct cause refusal_of_local(const struct policy *policy, struct name *name)
 {
 	const struct cluster_facts *cluster = policy->cluster;
 	if (cluster->is_observer)
@@ -47,7 +109,8 @@ static struct cause refusal_of_local(const struct policy *policy, const struct n
 		return cause_of(CAUSE_READ_ONLY);
 	if (policy->synced->is_receive_only)
 		return cause_of(CAUSE_RECEIVE_ONLY);
-	if (refusal_would_expose(policy, name))
+	if (refusal_would_expose(policy, name) &&
+	    refusal_pass_local(policy, name, cause_of(CAUSE_PRIVATE_HERE)).code != CAUSE_NONE)
 		return cause_of(CAUSE_PRIVATE_HERE);
 	if (S_ISREG(name->at[SIDE_LOCAL].mode) && name->facts.size > cluster->file_bytes_max)
 		return cause_with(policy->arena, CAUSE_TOO_LARGE,
@@ -134,24 +197,34 @@ struct cause refusal_of_template(const struct name *name)
 static struct cause refusal_of_missing_owner(const struct policy *policy, struct name *name)
 {
 	const struct version *cluster = &name->at[SIDE_CLUSTER], *local = &name->at[SIDE_LOCAL];
+	const struct cause cause = cause_with(policy->arena, CAUSE_OWNER_MISSING, cluster->owner);
 	if (name_controls_access(name) && S_ISREG(name->base.mode) && S_ISREG(cluster->mode) && S_ISREG(local->mode)) {
 		bool is_orphan = strcmp(name->base.owner, cluster->owner) == 0 &&
 		                 !policy->ask->has_owner(policy->source, local->owner);
-		name->decision.lacks_new_owner =
-		    !is_orphan && (!version_has_content_of(cluster, &name->base) || name->saved.mark == CAUSE_RESTORED);
-		name->decision.keeps_ids = is_orphan || name->decision.lacks_new_owner;
+		if (!is_orphan && (!version_has_content_of(cluster, &name->base) || name->saved.mark == CAUSE_RESTORED))
+			name->decision.passed[SIDE_CLUSTER] = cause;
+		name->decision.keeps_ids = is_orphan || name_gives_only_content(name, SIDE_CLUSTER);
 	}
-	return name->decision.keeps_ids ? NO_CAUSE : cause_with(policy->arena, CAUSE_OWNER_MISSING, cluster->owner);
+	return name->decision.keeps_ids ? NO_CAUSE : cause;
 }
 
 /* A directory above the key may deny others the x bit, while all directories above the local path grant it. Installing
- * the files could then expose them, so each name that the cluster has is held, even if it is already equal here. A
- * missing owner only matters for a version that would be installed, so it never blocks a deletion. */
+ * the files could then expose them, so each name that the cluster has is held, even if it is already equal here. */
+static struct cause refusal_of_private_parent(const struct policy *policy, struct name *name)
+{
+	const char *directory = policy->cluster->private_directory;
+	if (!policy->is_reachable || directory == NULL)
+		return NO_CAUSE;
+	return refusal_pass_cluster(policy, name, cause_with(policy->arena, CAUSE_PRIVATE_IN_CLUSTER, directory));
+}
+
+/* A missing owner only matters for a version that would be installed, so it never blocks a deletion. */
 struct cause refusal_of_cluster_file(const struct policy *policy, struct name *name)
 {
 	const struct version *version = &name->at[SIDE_CLUSTER];
-	if (policy->is_reachable && !policy->cluster->is_reachable)
-		return cause_of(CAUSE_PRIVATE_IN_CLUSTER);
+	const struct cause exposure = refusal_of_private_parent(policy, name);
+	if (exposure.code != CAUSE_NONE)
+		return exposure;
 	if (refusal_of_template(name).code != CAUSE_NONE)
 		return refusal_of_template(name);
 	if (name_is_same(name) || (name_is_base(name, SIDE_CLUSTER) && !name->decision.is_chosen))
@@ -172,6 +245,12 @@ void refusal_decide(const struct policy *policy, struct name *name)
 		name->decision.refusals[SIDE_CLUSTER].text =
 		    "its key in the cluster is not owned by root:root, so it is not trusted; run 'etcfs sync push' to "
 		    "replace the key, or delete it";
+	if (refusal_is_about_attributes(name->decision.refusals[SIDE_LOCAL]))
+		name->decision.refusals[SIDE_LOCAL] =
+		    refusal_pass_local(policy, name, name->decision.refusals[SIDE_LOCAL]);
+	if (name_is_refused(name, SIDE_CLUSTER) && name->facts.is_roots_alone)
+		name->decision.refusals[SIDE_CLUSTER] =
+		    refusal_pass_cluster(policy, name, name->decision.refusals[SIDE_CLUSTER]);
 	if (!name_is_refused(name, SIDE_LOCAL))
 		name->decision.refusals[SIDE_LOCAL] = refusal_of_local(policy, name);
 	if (!name_is_refused(name, SIDE_CLUSTER) && name_exists(name, SIDE_CLUSTER) && policy->rules->refuse != NULL)

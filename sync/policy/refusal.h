@@ -4,7 +4,7 @@
 
 #include "sync/policy/context.h"
 
-/* Sets the name's `refusals`. */
+/* Sets the name's `refusals`, and those that it has `passed`. */
 void refusal_decide(const struct policy *policy, struct name *name);
 /* The `refuse` of file_rules. It also sets `doubt`. */
 struct cause refusal_of_cluster_file(const struct policy *policy, struct name *name);

@@ -45,12 +45,29 @@ static bool tree_has_harmless_mode(const struct name *directory)
 	       (local->mode & (S_IWGRP | S_IWOTH)) == 0 && strcmp(local->owner, directory->base.owner) == 0;
 }
 
+/* Whether the step takes access away, and the hold of the directory casts no doubt on who has asked for that. If users
+ * can write to the cluster's directory, they could lock everybody out. If they can now write to the local one, they
+ * must not get a key, or a file of their own, onto the other machines. */
+static bool tree_passes_removal(const struct name *name, const struct name *above)
+{
+	bool is_applied = name->decision.step == STEP_APPLY;
+	if (name->decision.removal == REMOVAL_NONE || !name_exists(above, is_applied ? SIDE_LOCAL : SIDE_CLUSTER) ||
+	    (above->facts.refusals[SIDE_CLUSTER].code != CAUSE_NONE && !above->facts.is_roots_alone))
+		return false;
+	if (is_applied || !name_exists(name, SIDE_LOCAL) || !name_has_new_writers(above))
+		return true;
+	return name->decision.removal == REMOVAL_ONLY &&
+	       (name_gives_only_content(name, SIDE_LOCAL) || !name_has_new_writers(name));
+}
+
 /* Whether a step may be made although a directory above it is held. A chmod or chown of a directory must not keep a
  * revocation from the access files in it, nor a fix from a service that fails with or without it. */
 static bool tree_passes(const struct name *name, const struct name *above)
 {
 	bool is_applied = name->decision.step == STEP_APPLY;
 	enum cause_code mark = above->saved.mark;
+	if (tree_passes_removal(name, above))
+		return true;
 	if (name_is_refused(above, SIDE_CLUSTER))
 		return (above->decision.doubt == DOUBT_HELD || above->decision.cause.code == CAUSE_OWNER_MISSING) &&
 		       is_applied && name_controls_access(name);

@@ -183,8 +183,8 @@ static enum err listing_begin(struct round *round, struct problem *problem)
 /*
  * Lists the cluster's side. Two causes arise here:
  *  - key-unusable: the listing has failed with an error that does not pass by itself. The key is both a file and a
- *    directory, or has over 100,000 names below it. Or a parent of the key is not a directory, is world-writable, is
- *    not root's, is shared with etcd clients, or has an ACL. The whole path is held until a listing succeeds.
+ *    directory, or has over 100,000 names below it. Or a parent of the key is not a directory, or somebody other than
+ *    root can write to it. Or an observer's profile lacks the key. The whole path is held until a listing succeeds.
  *  - cluster-restored: the cluster has another ID, or has lost revisions that this machine has seen. Its old files
  *    would look like new changes, and could undo revocations. So each name that differs is held, until the sides are
  *    equal or `etcfs sync accept` chooses the cluster's version (sync/round/accept.h).

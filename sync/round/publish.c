@@ -37,7 +37,7 @@ static size_t publish_pick(const struct round *round)
 		    (count != 0 && name->facts.size != 0 && bytes + name->facts.size > PUBLISH_BYTES_MAX))
 			break;
 		name->saved.publishing.is_open = true;
-		name->saved.publishing.version = name->at[SIDE_LOCAL];
+		name->saved.publishing.version = name_published_version(name);
 		name->saved.publishing.stamp = name->saved.stamps[SIDE_CLUSTER];
 		if (name->decision.is_chosen) /* a running test must not revert a push whose answer is lost */
 			memset(&name->saved.tested, 0, sizeof name->saved.tested);

@@ -85,7 +85,7 @@ static enum err round_record(struct round *round, struct problem *problem)
 
 static const char *round_find_warning(const struct round *round)
 {
-	bool is_exposed = !round->source.is_reachable && round->cluster->facts.is_reachable;
+	bool is_exposed = !round->source.is_reachable && round->cluster->facts.private_directory == NULL;
 	FOR_EACH_NAME(name, &round->state.names)
 		if (is_exposed && name->parent == NULL && (name->at[SIDE_CLUSTER].mode & S_IRWXO) != 0)
 			return "a parent directory is private here, but all users can still read its files on the "

@@ -10,19 +10,17 @@
 #include "sync/policy/earlier.h"
 #include "sync/source/private_keys.h"
 
-/* `systemctl mask` replaces a unit with a link to /dev/null, which is a decision about one machine. So a local mask is
- * ignored, and a mask in the cluster is held instead of replacing this machine's unit file. */
-static void files_ignore_masks(const struct source *source)
+/* systemctl creates and removes links to enable, mask and alias units, which are decisions about one machine. So links
+ * stay as they are on both sides. One in the cluster is held instead of replacing this machine's unit file. */
+static void files_ignore_unit_links(const struct source *source)
 {
-	struct version mask = {.mode = S_IFLNK};
 	if (synced_rest("/etc/systemd", source->synced->path) == NULL)
 		return;
-	version_set_content(&mask, BYTES_LITERAL("/dev/null"));
 	FOR_EACH_NAME(name, &source->state->names) {
-		bool is_masked_there = version_has_content_of(&name->at[SIDE_CLUSTER], &mask);
-		name->facts.is_ignored = version_has_content_of(&name->at[SIDE_LOCAL], &mask) ||
-		                         (is_masked_there && !name_exists(name, SIDE_LOCAL));
-		if (is_masked_there && name->facts.is_listed[SIDE_CLUSTER])
+		bool is_link_there = S_ISLNK(name->at[SIDE_CLUSTER].mode);
+		name->facts.is_ignored =
+		    S_ISLNK(name->at[SIDE_LOCAL].mode) || (is_link_there && !name_exists(name, SIDE_LOCAL));
+		if (is_link_there && name->facts.is_listed[SIDE_CLUSTER])
 			name->facts.refusals[SIDE_CLUSTER] = cause_of(CAUSE_MASKED);
 	}
 }
@@ -179,7 +177,7 @@ enum err files_list(struct source *source, struct circumstances *circumstances, 
 	FOR_EACH_NAME(name, names)
 		install_look_at_copies(name, &source->owners, source->arena);
 	files_date(source, circumstances);
-	files_ignore_masks(source);
+	files_ignore_unit_links(source);
 	private_keys_ignore(source, &(const char *){NULL});
 	return ERR_OK;
 }
@@ -203,7 +201,7 @@ enum err files_complete(struct source *source, struct problem *ret_problem)
 {
 	const char *finding;
 	access_classify(source->synced, &source->state->names);
-	files_ignore_masks(source);
+	files_ignore_unit_links(source);
 	const struct name *secret = private_keys_ignore(source, &finding);
 	if (secret != NULL && secret->parent == NULL)
 		return source_blame(source, CAUSE_NOT_SYNCABLE,

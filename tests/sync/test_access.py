@@ -521,6 +521,99 @@ def an_addition_to_the_revoked_keys_passes_an_error_in_another_file(site):
         expect((a.text("app/main"), a.text("app/other")) == ("one\ntwo\n", "one\n"), "only the error is held")
 
 
+def _sync_once(*machines, path=KEYS):
+    for machine in machines:
+        machine.sync(f"add --yes {path}", status=None)
+
+
+def _keys(machine):
+    return machine.sh("cd ssh/keys; grep -H . *").split()
+
+
+def _revoke_after(site, accident, on_mount):
+    """Revokes keys on a machine and on the mount, by deleting files and by removing lines."""
+    with site.machines(2) as (a, b):
+        a.sh(f"{PEOPLE}; echo dora >dora; echo old | tee -a anna carl; chmod 600 *; etcfs sync add --yes .")
+        b.sync(f"add {KEYS}")
+        try:
+            sh(accident, cwd=site[1].mount) if on_mount else a.sh(accident)
+            _sync_once(a, b)
+            a.sh("cd ssh/keys; rm bert; echo anna >anna")
+            sh("rm dora; echo carl >carl", cwd=site[1] / "ssh/keys")
+            _sync_once(a)
+            _sync_once(b, a)
+            expect(_keys(a) == _keys(b) == ["anna:anna", "carl:carl"], f"after {accident}: {_keys(a)} {_keys(b)}")
+            expect(b.sh("stat -c %a:%U:%G ssh/keys/*") == "600:root:root\n" * 2, f"{accident} does not spread")
+        finally:
+            sh("setfacl -b .; chown 0:0 .; chmod 755 .", cwd=site[1].mount)
+
+
+def permissions_on_the_mount_block_no_revocation(site):
+    for accident in ("chmod 700 ssh", "chmod 700 .", "chgrp 4 .", "setfacl -m u:5:rx .", "chgrp 4 ssh/keys",
+                     "setfacl -m u:5:rx ssh/keys", "chgrp -R 4 .", "setfacl -R -m u:5:rX .", "chmod -R go= ssh",
+                     "chmod u+s ssh/keys/*"):
+        _revoke_after(site, accident, on_mount=True)
+
+
+def local_permissions_block_no_revocation(site):
+    for accident in ("setfacl -m u:5:rx ssh/keys", "setfacl -m u:5:rwx ssh/keys", "setfacl -R -m u:5:rX ssh",
+                     "chown -R 4321 ssh/keys", "chmod 700 ssh; chmod 750 ssh/keys"):
+        _revoke_after(site, accident, on_mount=False)
+
+
+def a_held_mode_of_the_directory_blocks_no_revocation(site):
+    with site.machines(1) as (a,):
+        a.sh(f"{PEOPLE}; etcfs sync add {KEYS}")
+        a.reboot().sh("chmod 750 ssh/keys")
+        for script in ("true", "rm ssh/keys/bert"):
+            a.sh(f"{script}; etcfs sync add {KEYS}", status=1)
+        sh("rm carl", cwd=site[1] / "ssh/keys")
+        a.sync(f"add {KEYS}", status=1)
+        expect(_keys(a) == ["anna:anna"] and os.listdir(site[1] / "ssh/keys") == ["anna"], "both keys are gone")
+
+
+def a_private_directory_on_the_mount_is_named_and_holds_all_but_revocations(site):
+    with site.machines(1) as (a,):
+        add = "add --yes /etc/sudoers.d --as /private/sudoers.d"
+        a.sh(f"{SUDOERS}; cd sudoers.d; for name in anna bert carl; do echo $name ALL=ALL >$name; done; chmod 440 *")
+        a.sync(add)
+        sh("chmod 700 ..; mv anna renamed; echo dora ALL=ALL | tee -a renamed bert; rm carl",
+           cwd=site[1] / "private/sudoers.d")
+        said = a.sync(add, status=1)
+        expect(a.sh("cat sudoers.d/*") == "anna ALL=ALL\nbert ALL=ALL\n", "a rule that has only moved stays")
+        expect("directory /private/ in the cluster" in said and "chmod o+x" in said and "700" not in said, said)
+        sh("echo dora ALL=ALL >sudoers.d/bert", cwd=site[1] / "private")
+        a.sync(add, status=1)
+        expect(a.text("sudoers.d/bert") == "dora ALL=ALL\n", "a held addition does not block a later removal")
+        sh("chmod o+x .", cwd=site[1] / "private")
+        a.sync(add)
+
+
+def a_user_who_can_write_neither_revokes_nor_grants_through_a_hold(site):
+    for accident in ("chown 5 ssh", "setfacl -m u:5:rwx ssh", "chgrp 4 ssh/keys; chmod g+w ssh/keys"):
+        with site.machines(1) as (a,):
+            a.sh(f"{PEOPLE}; etcfs sync add {KEYS}")
+            sh(f"{accident}; rm ssh/keys/anna", cwd=site[1].mount)
+            a.sync(f"add {KEYS}", status=1)
+            expect(a.text("ssh/keys/anna") == "anna\n", accident)
+    for accident in ("setfacl -m u:5:rw anna", "setfacl -m u:5:rwx ."):
+        with site.machines(1) as (a,):
+            a.sh(f"{PEOPLE}; etcfs sync add {KEYS}; {accident}; echo eve >anna; etcfs sync add {KEYS}", status=1)
+            expect(site[1].etcfs("get", "/ssh/keys/anna") == "anna\n", accident)
+
+
+def a_group_or_an_acl_on_the_keys_of_accounts_blocks_no_lock(site):
+    for accident in ("chgrp -R 4", "setfacl -m u:5:rx", "setfacl -R -m u:5:rX"):
+        with site.machines(2) as (a, b):
+            a.sh("useradd -p secret bert; etcfs sync add --yes --users")
+            b.sync("add --yes --users")
+            sh(f"{accident} etcfs-users", cwd=site[1].mount)
+            a.sh("usermod -L bert")
+            _sync_once(a, path="--users")
+            _sync_once(b, path="--users")
+            expect("bert:!secret" in b.text("shadow"), accident)
+
+
 def a_hanging_command_delays_only_its_own_path(site):
     for option in ("--check", "--reload"):
         with site.syncing(1, f"{APP}; {PEOPLE}", path=KEYS) as (a,):

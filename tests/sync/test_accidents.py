@@ -351,6 +351,20 @@ def a_mask_stays_on_its_machine(site):
         expect(tree(a / "systemd/system") == tree(b / "systemd/system"), "unmasking deletes nothing")
 
 
+def the_links_of_systemctl_stay_on_their_machine(site):
+    with site.machines(2) as (a, b):
+        add, alias = "etcfs sync add /etc/systemd/system", "systemd/system/syslog.service"
+        # This alias is in the cluster, as after a release that synced it.
+        sh("mkdir -p systemd/system; ln -s /lib/rsyslog.service " + alias, cwd=site[1].mount)
+        for machine in (a, b):
+            machine.sh(f"mkdir -p systemd/system; ln -s /lib/rsyslog.service {alias}; {add}")
+        a.sh(f"rm {alias}; cd systemd/system; ln -s /lib/ssh.service sshd.service; echo unit >app.service; {add}")
+        expect(b.sh(f"{add} >/dev/null 2>&1; ls systemd/system").split() == ["app.service", "syslog.service"], "b")
+        expect(a.sh(f"{add} >/dev/null 2>&1; ls systemd/system").split() == ["app.service", "sshd.service"], "a")
+        (site[1] / alias).unlink()
+        b.sh(f"{add}; test -L {alias}")
+
+
 def a_mount_that_comes_or_goes_is_no_edit(site):
     with site.machines(1) as (a,):
         mount = "mount --bind $ROOT/volume app/certs"

@@ -161,6 +161,7 @@ def sync_holds_what_the_profile_lacks(cluster):
             machine.serve().wait_for("app/a/file", "1")
             n1.etcfs("profile", "remove", "app", "/app/a")
             machine.wait_held("/etc/app/a", "does not include /app/a")
+            _says(machine.sync("", status=1), "What to do about /etc/app/a: Correct the key or profile")
             machine.sync("pull /etc/app/a", status=1)
             expect(machine.text("app/a/file") == "1", "the machine keeps its file")
             save(n1 / "app/a/file", "2")

@@ -94,6 +94,13 @@ void node_put_all(struct view keys)
 	node_commit(keys, NULL);
 }
 
+void node_chmod_root(mode_t mode)
+{
+	node_commit(keys_with(node_keys(), file_of("/", S_IFDIR | mode, "", "")), NULL);
+	for (EACH_MACHINE(machine)) /* instead of waiting for its periodic scan */
+		machine_notify(machine, NULL);
+}
+
 void node_compact(void)
 {
 	node.compacted = node_revision();

@@ -13,6 +13,7 @@ int64_t node_revision(void);
 void node_put(const char *name, mode_t mode, const char *owner, const char *content);
 /* Makes one revision that has these keys, even if nothing differs. */
 void node_put_all(struct view keys);
+void node_chmod_root(mode_t mode); /* of the directory above the key */
 void node_compact(void);
 /* Goes back to an earlier state: from a backup, which gives the cluster a new ID, or from snapshots of the disks. */
 enum node_restore { RESTORE_BACKUP, RESTORE_SNAPSHOT };

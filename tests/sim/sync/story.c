@@ -254,6 +254,19 @@ static void story_repair(void)
 	           machine->report_text);
 }
 
+/* The next event comes immediately, after a while, or in the middle of a round on its machine. */
+static struct machine *story_pause(void)
+{
+	struct machine *machine = &machines[world_below((unsigned)machine_count)];
+	unsigned choice = world_below(8);
+	if (choice < 4)
+		processes_ambush(world.setup.has_test ? 8 * SECONDS : SECONDS, machine,
+		                 1 + world_below(choice < 2 ? 12 : 40));
+	else
+		processes_run(choice == 4 ? MS / 10 : world_between_ms(1, choice == 5 ? 3000 : 300));
+	return machine;
+}
+
 /* ---- endings: sequences that random events hardly ever produce. All machines agree when one begins ---- */
 
 /* Somebody runs `rm -r` on the mount. */
@@ -306,6 +319,20 @@ static void story_cut_after_chmod(void)
 	story_settle();
 }
 
+/* `cp -a` from a directory of `mktemp -d` makes the whole mount private. Revocations must still arrive. */
+static void story_make_mount_private(void)
+{
+	node_chmod_root(0700);
+	checker_excuse(EXCUSES_HOLDS, ALL_MACHINES, ALL_FILES, "private-mount");
+	story_settle();
+	for (unsigned left = 2 + world_below(5); left > 0; left--)
+		events_run_one(story_pause());
+	story_settle();
+	node_chmod_root(0755);
+	if (!story_settle())
+		story_repair();
+}
+
 static void story_end(void)
 {
 	unsigned choice = world_below(8);
@@ -319,6 +346,8 @@ static void story_end(void)
 		story_cut_after_chmod();
 	else if (choice < 4 && world_is(SHAPES_ACCESS))
 		story_revoke_all();
+	else if (world_is(SHAPES_ACCESS))
+		story_make_mount_private();
 }
 
 /* ---- the run ---- */
@@ -339,19 +368,6 @@ static void story_begin(void)
 	}
 	if (!story_settle())
 		world_fail(PROMISE_NO_UNDESERVED_HOLD, "the machines do not agree after the first sync");
-}
-
-/* The next event comes immediately, after a while, or in the middle of a round on its machine. */
-static struct machine *story_pause(void)
-{
-	struct machine *machine = &machines[world_below((unsigned)machine_count)];
-	unsigned choice = world_below(8);
-	if (choice < 4)
-		processes_ambush(world.setup.has_test ? 8 * SECONDS : SECONDS, machine,
-		                 1 + world_below(choice < 2 ? 12 : 40));
-	else
-		processes_run(choice == 4 ? MS / 10 : world_between_ms(1, choice == 5 ? 3000 : 300));
-	return machine;
 }
 
 void story_run(uint64_t seed)
