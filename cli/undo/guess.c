@@ -10,17 +10,24 @@
 #include "client/local/synced.h"
 #include "client/node/client.h"
 
-/* The revision is 0 if the path has no change before that one. */
-static enum cli_exit guess_find_change(const struct revert *revert, struct bytes path, int64_t before,
-                                       int64_t *ret_revision)
+/* The page has the path's last change before that revision, if there is one. */
+static enum cli_exit guess_read_change(const struct revert *revert, struct bytes path, int64_t before,
+                                       const Etcfs__Control__LogResponse **ret_page)
 {
 	const Etcfs__Control__LogRequest request = {.base = PROTO_BASE(etcfs__control__log_request),
 	                                            .path = proto_data(path),
 	                                            .before = before,
 	                                            .limit = 1,
 	                                            .seeks = true};
+	return client_ask(revert->invocation, "log", &request.base, revert->arena, ret_page);
+}
+
+/* The revision is 0 if the path has no change before that one. */
+static enum cli_exit guess_find_change(const struct revert *revert, struct bytes path, int64_t before,
+                                       int64_t *ret_revision)
+{
 	const Etcfs__Control__LogResponse *page;
-	TRY_EXIT(client_ask(revert->invocation, "log", &request.base, revert->arena, &page));
+	TRY_EXIT(guess_read_change(revert, path, before, &page));
 	*ret_revision = page->n_changes != 0 ? page->changes[0]->revision : 0;
 	return EXIT_OK;
 }
@@ -52,18 +59,30 @@ static enum cli_exit guess_doubt_link(const struct revert *revert, const char **
 	return status;
 }
 
+/* An `rm -r` can also change plans, but only by deleting them. */
+static enum cli_exit guess_writes_plan(const struct revert *revert, int64_t revision, bool *ret_writes)
+{
+	const Etcfs__Control__LogResponse *page;
+	TRY_EXIT(guess_read_change(revert, BYTES_LITERAL(CONTROL_PLANS), revision + 1, &page));
+	const Etcfs__Control__Change *change = page->n_changes != 0 ? page->changes[0] : NULL;
+	*ret_writes = false;
+	for (size_t at = 0; change != NULL && change->revision == revision && at < change->n_events; at++)
+		*ret_writes |= change->events[at]->type == ETCFS__CONTROL__EVENT_TYPE__put;
+	return EXIT_OK;
+}
+
 /* Two administrators who answer the same alarm would otherwise bring the mistake back. A rollout reverts files in the
  * same revision in which it records that in its plan. */
 static enum cli_exit guess_doubt_revert(const struct revert *revert, const char **ret_doubt)
 {
 	const Etcfs__Control__Change *change = revert->edit.changes[0];
-	int64_t planned;
+	bool writes_plan;
 	if (change_find_undone(change, revert->arena).first != 0 && !caller_has_made(&revert->caller, change))
 		*ret_doubt = "the newest edit is somebody else's undo, so this would bring a mistake back";
 	if (scope_holds(BYTES_LITERAL(CONTROL_PLANS), revert->path))
 		return EXIT_OK;
-	TRY_EXIT(guess_find_change(revert, BYTES_LITERAL(CONTROL_PLANS), change->revision + 1, &planned));
-	if (planned == change->revision)
+	TRY_EXIT(guess_writes_plan(revert, change->revision, &writes_plan));
+	if (writes_plan)
 		*ret_doubt = "the newest edit is the revert of a rollout, so this would bring the failed change back";
 	return EXIT_OK;
 }

@@ -30,14 +30,22 @@ static bool version_is_leased(const struct file_version *version)
 	return file_exists(version) && version->entry->leased;
 }
 
+static bool revert_guards_plan(const struct revert *revert, struct bytes key)
+{
+	return revert->path.size == 0 && scope_holds(BYTES_LITERAL(CONTROL_PLANS), key);
+}
+
+/* An undo of the whole tree never rewinds a rollout plan. It brings back a deleted one, or the next change would skip
+ * its stages. The nodes restore the revocation list by themselves. */
 bool revert_may_change(const struct revert *revert, const struct net_file *file)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct bytes key = file->key;
-	bool is_own = scope_holds(BYTES_LITERAL(CONTROL_PLANS), key) || bytes_equal(key, BYTES_LITERAL(CRL_KEY));
+	bool is_own = (revert_guards_plan(revert, key) && file_exists(&file->after)) ||
+	              (revert->path.size == 0 && bytes_equal(key, BYTES_LITERAL(CRL_KEY)));
 	bool is_tombstone =
 	    scope_holds(revert->accounts, key) && fnmatch("*:deleted:*", arena_dup_string(&arena, key), 0) == 0;
-	return bytes_have_prefix(key, BYTES_LITERAL("/")) && !(is_own && revert->path.size == 0) && !is_tombstone &&
+	return bytes_have_prefix(key, BYTES_LITERAL("/")) && !is_own && !is_tombstone &&
 	       !version_is_leased(&file->before) && !version_is_leased(&file->after);
 }
 
@@ -250,6 +258,8 @@ static enum cli_exit revert_part(const struct revert *revert, const struct net *
 		if (!revert_covers(revert, edited))
 			continue;
 		struct revert_file *file = revert_find(revert, edited->key);
+		if (revert_guards_plan(revert, edited->key) && file_exists(&file->now))
+			continue; /* somebody has created a new plan since */
 		file->then = edited->before;
 		file->edited = edited->after;
 		file->is_renamed |= edited->renamed_to != NULL || edited->renamed_from != NULL;

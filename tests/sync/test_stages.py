@@ -10,7 +10,7 @@ import re
 import shutil
 import sys
 
-from lib.harness import expect, fetch, save, sh, until
+from lib.harness import BUILDDIR, expect, fetch, save, sh, until
 from lib.metrics import Metrics
 from lib.observers import ObservedCluster
 from lib.runner import cases_in, run
@@ -456,6 +456,28 @@ def only_sound_plans_of_root_count(cluster):
         machine.sync("add --yes /etc/app")
         until(lambda: "do not protect n1: it has not opted in" in _rollout(cluster, "plan /app --stages all"),
               ARRIVAL_SECONDS, "the plan names the machine")
+
+
+def an_undo_of_everything_brings_back_a_deleted_plan_but_rewinds_none(cluster):
+    n1 = cluster[1]
+    with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all") as machines:
+        for wipe in ("rm -r etcfs-rollouts app", f"{BUILDDIR}/etcfs --data-dir {n1.data} del --recursive /"):
+            sh(wipe, cwd=n1.mount)
+            n1.etcfs("undo", "--yes", "/")
+            _wait_state(cluster, "idle")
+        save(n1 / "app/main", "1")
+        _wait_state(cluster, "approval")
+        expect(sorted(_texts(machines)) == ["0", "1"], "the next change waits for its approval")
+        _rollout(cluster, "promote /app")
+        _wait_state(cluster, "idle")
+        save(n1 / "other", "")
+        first = n1.status()["revision"]
+        n1.etcfs("del", "--recursive", "/etcfs-rollouts")
+        sh("rm other", cwd=n1.mount)
+        edit = f"{int(first) + 1}-{n1.status()['revision']}"
+        _rollout(cluster, "plan /app --stages all")
+        n1.etcfs("undo", "--yes", "--edit", edit, "/")
+        expect((n1 / "other").exists() and "ask" not in _rollout(cluster, "plan /app"), "the newer plan stays")
 
 
 def a_stage_takes_one_of_two_observers_with_the_same_name(cluster):
