@@ -160,13 +160,24 @@ enum err quantity_duration_ms(const char *text, uint64_t *ret_ms)
 	return ERR_OK;
 }
 
-enum err quantity_ms(const char *text, uint64_t *ret_ms)
+enum err quantity_etcd_ms(const char *text, uint64_t *ret_ms)
 {
 	uint64_t ms;
 	if ((quantity_count(text, &ms) != ERR_OK && quantity_duration_ms(text, &ms) != ERR_OK) || ms > QUANTITY_MS_MAX)
 		return ERR_INVALID;
 	*ret_ms = ms;
 	return ERR_OK;
+}
+
+bool quantity_lacks_unit(const char *text)
+{
+	uint64_t number;
+	return quantity_count(text, &number) == ERR_OK && number != 0;
+}
+
+enum err quantity_ms(const char *text, uint64_t *ret_ms)
+{
+	return quantity_lacks_unit(text) ? ERR_INVALID : quantity_etcd_ms(text, ret_ms);
 }
 
 uint64_t quantity_id(const char *text)

@@ -28,6 +28,7 @@ libcli_a_SOURCES = \
 	cli/common/account_keys.c cli/common/account_keys.h \
 	cli/common/authors.c cli/common/authors.h \
 	cli/common/command.h cli/common/options.inc \
+	cli/common/descendants.c cli/common/descendants.h \
 	cli/common/message.c cli/common/message.h \
 	cli/common/moment.c cli/common/moment.h \
 	cli/common/observer_list.c cli/common/observer_list.h \
@@ -59,7 +60,6 @@ libcli_a_SOURCES = \
 	cli/history/owner_change.c cli/history/owner_change.h \
 	cli/history/reader.c cli/history/reader.h \
 	cli/history/show_edits.c cli/history/show_edits.h \
-	cli/keys/descendants.c cli/keys/descendants.h \
 	cli/keys/leases.c cli/keys/leases.h \
 	cli/keys/listing.c cli/keys/listing.h \
 	cli/keys/lock.c \

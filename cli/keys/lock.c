@@ -92,9 +92,10 @@ static enum cli_exit command_lock(const struct invocation *invocation, struct ar
 	const char *name = invocation->arguments[0], *once = invocation->once;
 	uint64_t once_ms = 0;
 	if (once != NULL && (quantity_ms(once, &once_ms) != ERR_OK || once_ms == 0))
-		return command_fail(
-		    EXIT_USAGE, "--once: invalid duration '%s'; must be between 1ms and 24h (for example, 30s or 30m)",
-		    once);
+		return command_fail(EXIT_USAGE,
+		                    "--once: invalid duration '%s'; expected a number with a unit, from 1ms to 24h "
+		                    "(for example, 30s or 30m)",
+		                    once);
 	enum cli_exit status = lock_check_place(name);
 	if (status != EXIT_OK)
 		return status;

@@ -17,8 +17,9 @@
 
 #include "base/clock.h"
 #include "base/memory.h"
-#include "cli/keys/descendants.h"
+#include "cli/common/descendants.h"
 #include "client/terminal/signals.h"
+#include "client/terminal/terminal.h"
 
 enum {
 	LOCK_ASKS = 4, /* while the lock is safe */
@@ -222,13 +223,13 @@ static enum cli_exit keeper_run(struct keeper *keeper, const char *name)
 	return (enum cli_exit)job_exit_status(keeper->status);
 }
 
-/* At a terminal, the job stays in the foreground process group, so that it can read its input. */
+/* At a terminal, the job stays in the foreground process group, so that it can ask for a password. */
 static _Noreturn void job_become(const char *command, const sigset_t *mask, pid_t keeper)
 {
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (getppid() != keeper)
 		_exit(EXIT_FAILED);
-	if (!isatty(STDIN_FILENO))
+	if (!terminal_is_available())
 		setpgid(0, 0);
 	signal(SIGPIPE, SIG_DFL);
 	sigprocmask(SIG_SETMASK, mask, NULL);

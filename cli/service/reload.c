@@ -30,6 +30,7 @@
 #include "base/proto.h"
 #include "base/quantity.h"
 #include "base/random.h"
+#include "cli/common/descendants.h"
 #include "cli/common/stale_reads.h"
 #include "cli/service/followed.h"
 #include "cli/service/reload_changes.h"
@@ -40,6 +41,7 @@
 #include "client/node/client.h"
 #include "client/terminal/signals.h"
 #include "client/terminal/table.h"
+#include "client/terminal/terminal.h"
 
 enum {
 	RELOAD_SETTLE_MS = 500,      /* editors and deployments change several files */
@@ -195,14 +197,17 @@ static bool reload_read_files(struct reload *reload, struct followed *ret_follow
 
 /* ---- the command ---- */
 
-/* The process group of the running command, for the signal handler. 0: none */
-static volatile sig_atomic_t reload_group;
+/* For the signal handler: the running command, negated if it has a process group of its own. 0: none */
+static volatile sig_atomic_t reload_running;
 
-/* Otherwise a command that hangs would stay, and run beside that of the next etcfs. */
-static void reload_end(int number)
+/* Otherwise a command that hangs would stay, and run beside that of the next etcfs. A signal from the terminal has
+ * already reached a command in this process group. */
+static void reload_end(int number, siginfo_t *info, void *context)
 {
-	if (reload_group != 0)
-		kill(-reload_group, number);
+	if (reload_running < 0)
+		kill(reload_running, number);
+	else if (reload_running > 0 && info->si_code != SI_KERNEL)
+		descendants_signal(number, 0);
 	reload_report_leave();
 	signals_end_by(number);
 }
@@ -210,19 +215,23 @@ static void reload_end(int number)
 static void reload_end_by_signals(void)
 {
 	static const int ends[] = {SIGINT, SIGTERM, SIGHUP};
-	for (size_t at = 0; at < sizeof ends / sizeof *ends; at++)
-		if (signal(ends[at], reload_end) == SIG_IGN)
-			signal(ends[at], SIG_IGN); /* nohup(1) */
+	const struct sigaction action = {.sa_sigaction = reload_end, .sa_flags = SA_SIGINFO | SA_RESTART};
+	for (size_t at = 0; at < sizeof ends / sizeof *ends; at++) {
+		struct sigaction before;
+		if (sigaction(ends[at], NULL, &before) == 0 && before.sa_handler != SIG_IGN) /* nohup(1) */
+			sigaction(ends[at], &action, NULL);
+	}
 }
 
-/* At a terminal the command stays in the foreground, and gets the signals of its keys. */
+/* At a terminal the command stays in the foreground, so that it can ask for a password. */
 static pid_t reload_fork(void)
 {
-	bool has_group = isatty(STDIN_FILENO) == 0;
+	bool has_group = !terminal_is_available();
 	pid_t child = fork();
 	if (child >= 0 && has_group)
 		setpgid(child, child); /* in both processes: either may be first */
-	reload_group = child > 0 && has_group ? child : 0;
+	if (child > 0)
+		reload_running = has_group ? -child : child;
 	return child;
 }
 
@@ -243,7 +252,7 @@ static enum err reload_execute(const char *command, struct tee *output, struct p
 		return problem_set(problem, "cannot start the command: %s", strerror(error));
 	for (pid_t ended = 0; ended != child && (ended >= 0 || errno == EINTR);)
 		ended = wait(&status);
-	reload_group = 0;
+	reload_running = 0;
 	if (WIFSIGNALED(status))
 		return problem_set(problem, "the command was killed by signal %d (%s)", WTERMSIG(status),
 		                   strsignal(WTERMSIG(status)));
@@ -560,10 +569,10 @@ enum cli_exit reload_follow(const struct invocation *invocation, struct bytes pa
 	    .invocation = invocation, .path = scope_trim(path), .must_run = true, .service_reload.may_be_fresh = true};
 	enum cli_exit status = EXIT_OK;
 	if (invocation->spread != NULL && quantity_ms(invocation->spread, &reload.spread_ms) != ERR_OK)
-		return command_fail(
-		    EXIT_USAGE,
-		    "--spread: invalid duration '%s'; expected a duration of up to 24h (for example, 10s or 2m)",
-		    invocation->spread);
+		return command_fail(EXIT_USAGE,
+		                    "--spread: invalid duration '%s'; expected a number with a unit, up to 24h (for "
+		                    "example, 10s or 2m)",
+		                    invocation->spread);
 	const char *service = invocation->exec == NULL ? getenv(SERVICES_VARIABLE) : NULL;
 	if (service != NULL && services_read(service, arena, &reload.service, &reload.failure) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", reload.failure.text);

@@ -114,6 +114,16 @@ const char *client_data_directory(const struct invocation *invocation, struct ar
 	return dirname(arena_format(arena, "%s", socket));
 }
 
+bool client_lacks_node(const struct invocation *invocation)
+{
+	AUTO_ARENA struct arena arena = {0};
+	if (client_is_remote(invocation))
+		return false;
+	const char *socket = arena_format(&arena, "%s/control.sock", client_data_directory(invocation, &arena));
+	return strcmp(socket, LOCATE_SITE_SOCKET) == 0 && access(socket, F_OK) != 0 && errno == ENOENT &&
+	       access(PLACES_CONFIG_FILE, F_OK) != 0;
+}
+
 /* Why a socket may be missing, and what to do. */
 static const char *client_absence(const char *path)
 {
@@ -204,18 +214,13 @@ static enum cli_exit client_connect(struct client *client)
 
 static enum cli_exit client_parse_timeout(const char *text, struct problem *problem, uint32_t *ret_ms)
 {
-	static bool has_warned; /* a command may open many connections */
-	uint64_t ms = 0, bare;
+	uint64_t ms = 0;
 	if (text != NULL && (quantity_ms(text, &ms) != ERR_OK || ms == 0))
-		return command_fail_to(problem, EXIT_USAGE,
-		                       "--timeout: invalid duration '%s'; expected a duration of up to 24h (for "
-		                       "example, 500ms, 10s or 2m)",
-		                       text);
-	if (text != NULL && !has_warned && quantity_count(text, &bare) == ERR_OK) {
-		has_warned = true;
-		command_fail(EXIT_OK, "warning: --timeout %s means %s milliseconds; add a unit, as in %ss or %sms",
-		             text, text, text, text);
-	}
+		return command_fail_to(
+		    problem, EXIT_USAGE,
+		    "--timeout: invalid duration '%s'; expected a number with a unit, up to 24h (for "
+		    "example, 500ms, 10s or 2m)",
+		    text);
 	*ret_ms = (uint32_t)ms;
 	return EXIT_OK;
 }

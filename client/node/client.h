@@ -40,6 +40,8 @@ struct invocation client_quiet(const struct invocation *invocation, struct probl
 enum cli_exit client_timeout(const char *text, uint32_t *ret_ms) MUST_USE;
 /* Whether the command names its node by a network address. */
 bool client_is_remote(const struct invocation *invocation);
+/* Whether the command would ask this machine's node, but none was ever set up here. */
+bool client_lacks_node(const struct invocation *invocation);
 /* The data directory of the node that the command asks; for a URL, the usual one of this machine. */
 const char *client_data_directory(const struct invocation *invocation, struct arena *arena);
 /* EXIT_NO_CONNECTION, EXIT_USAGE. The invocation is lent until client_close(). */

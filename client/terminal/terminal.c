@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client/terminal/terminal.h"
 
+#include <fcntl.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -10,6 +11,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/visible.h"
 #include "client/terminal/signals.h"
 
@@ -87,6 +89,12 @@ void terminal_set_task(const char *text)
 		terminal_spin(text);
 	else
 		terminal_spin_end();
+}
+
+bool terminal_is_available(void)
+{
+	AUTO_FD int terminal = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	return terminal >= 0 || isatty(STDIN_FILENO) == 1;
 }
 
 bool terminal_has_person(void)

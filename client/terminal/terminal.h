@@ -39,6 +39,9 @@ void terminal_set_task(const char *text);
 
 /* Whether a person can answer: standard input and standard error are terminals. */
 bool terminal_has_person(void);
+/* Whether a child could read from a terminal, as sudo and ssh do for a password even if their input is a pipe. That
+ * works only if the child stays in this process group. */
+bool terminal_is_available(void);
 /* Asks for a line that is not shown. False: there is none, or it does not fit. */
 bool terminal_ask_secret(const char *question, char *ret_line, size_t size);
 /* Asks for a yes. The end of the input means no. */

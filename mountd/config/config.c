@@ -52,7 +52,7 @@ enum {
 
 static enum err config_ms(struct option_set *set, enum option option, uint64_t *ret_ms, struct problem *problem)
 {
-	if (quantity_ms(option_text(set, option), ret_ms) == ERR_OK && *ret_ms > 0)
+	if (quantity_etcd_ms(option_text(set, option), ret_ms) == ERR_OK && *ret_ms > 0)
 		return ERR_OK;
 	return problem_set(problem,
 	                   "%s: invalid duration '%s'; must be between 1ms and 24h (for example, 500ms, 10s or 2m)",
@@ -720,6 +720,7 @@ enum err config_make(struct option_set *set, struct config *ret_config, struct p
 	config.log_level = (enum log_level)level; /* in the same order */
 	TRY(config_mount(set, &config, ret_problem));
 	TRY(config_node(set, &config, ret_problem));
+	TRY(config_check_units(set, &config, ret_problem));
 	TRY(config_audit(set, &config, ret_problem));
 	TRY(backups_make(set, &config, ret_problem));
 	TRY(config_compaction(set, &config, ret_problem));

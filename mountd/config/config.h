@@ -124,6 +124,9 @@ void config_add_warning(struct config *config, const char *warning, struct arena
  * node has already started with it. */
 enum err config_find_doubts(struct option_set *set, struct config *config, struct problem *ret_problem) MUST_USE;
 
+/* ERR_INVALID: a flag or a variable of a new node has a duration without a unit. */
+enum err config_check_units(struct option_set *set, const struct config *config, struct problem *ret_problem) MUST_USE;
+
 /* Notes that the node has started with these values. */
 void config_record_doubts(struct option_set *set, const struct config *config);
 

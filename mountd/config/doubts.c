@@ -4,8 +4,8 @@
  * --check, and so a reload, refuses those that the node does not run with already. To tell them apart, each start lists
  * its doubtful values in the data directory (doubts.proto).
  *
- * A value that can do what was meant is never refused. Neither is one that 0.4.0 accepted without listing it, because
- * the reload that upgrades the node would take it for a new one.
+ * Apart from a duration without a unit, a value that can do what was meant is never refused. Neither is one that an
+ * earlier release accepted without listing it, because the reload that upgrades the node would take it for a new one.
  */
 #include <inttypes.h>
 #include <string.h>
@@ -28,9 +28,6 @@ static const struct doubts_row {
 	uint64_t least;
 	const char *name, *unit, *meant;
 } doubts_rows[] = {
-    {OPTION_READ_TIMEOUT, 100, "milliseconds", "ms", "s"},
-    {OPTION_WRITE_TIMEOUT, 100, "milliseconds", "ms", "s"},
-    {OPTION_TAKEOVER_TIMEOUT, 1000, "milliseconds", "ms", "s"},
     {OPTION_HEARTBEAT_INTERVAL, 10, "milliseconds", "ms", "s"},
     {OPTION_ELECTION_TIMEOUT, 50, "milliseconds", "ms", "s"},
     {OPTION_MAX_FILE_SIZE, 100, "bytes", "B", "MiB"},
@@ -49,6 +46,21 @@ static const char *doubts_of_number(struct option_set *set, const struct doubts_
 	                    "%s: %s without a unit means %s, which is probably a mistake; use %s%s instead, or %s%s if "
 	                    "you really mean that",
 	                    option_origin(set, row->option), text, row->name, text, row->meant, text, row->unit);
+}
+
+/* Only the durations that etcd also has may be a number of milliseconds. */
+static bool doubts_lacks_unit(const struct option_set *set, enum option option)
+{
+	return (option == OPTION_READ_TIMEOUT || option == OPTION_WRITE_TIMEOUT || option == OPTION_TAKEOVER_TIMEOUT ||
+	        option == OPTION_LOCK_TTL) &&
+	       quantity_lacks_unit(option_text(set, option));
+}
+
+static const char *doubts_of_duration(struct option_set *set, enum option option)
+{
+	const char *text = option_text(set, option);
+	return arena_format(&set->arena, "%s: %s needs a unit; use %ss for seconds, or %sms for milliseconds",
+	                    option_origin(set, option), text, text, text);
 }
 
 static bool doubts_takes_path(enum option option)
@@ -146,7 +158,7 @@ static const char *doubts_of(struct option_set *set, enum option option)
 	for (size_t at = 0; at < sizeof doubts_rows / sizeof *doubts_rows; at++)
 		if (doubts_rows[at].option == option)
 			return doubts_of_number(set, &doubts_rows[at]);
-	return doubts_of_path(set, option);
+	return doubts_lacks_unit(set, option) ? doubts_of_duration(set, option) : doubts_of_path(set, option);
 }
 
 static const char *doubts_path(struct option_set *set, const struct config *config)
@@ -167,7 +179,7 @@ static bool doubts_is_new(struct option_set *set, const struct config *config, e
 	    doubts_read(set, config, &packed) ? config__doubts__unpack(NULL, packed.size, packed.data) : NULL;
 	if (list == NULL)
 		return !config_holds_node(config->data_directory);
-	bool is_listed = false;
+	bool is_listed = !list->has_all_durations && doubts_lacks_unit(set, option);
 	for (size_t at = 0; at < list->n_doubts && !is_listed; at++) {
 		const Config__Doubt *doubt = list->doubts[at];
 		is_listed = strcmp(doubt->option, option_rows[option].name) == 0 &&
@@ -192,11 +204,22 @@ enum err config_find_doubts(struct option_set *set, struct config *config, struc
 	return err;
 }
 
+/* A configuration file may have been written for an earlier release, and so may the flags of an existing node. */
+enum err config_check_units(struct option_set *set, const struct config *config, struct problem *ret_problem)
+{
+	for (enum option option = 0; option < OPTION_COUNT; option++)
+		if (doubts_lacks_unit(set, option) && set->values[option].source != OPTION_FROM_FILE &&
+		    !config_holds_node(config->data_directory))
+			return problem_set(ret_problem, "%s", doubts_of_duration(set, option));
+	return ERR_OK;
+}
+
 static struct bytes doubts_pack(struct option_set *set)
 {
 	Config__Doubt doubts[OPTION_COUNT], *pointers[OPTION_COUNT];
 	Config__Doubts list = CONFIG__DOUBTS__INIT;
 	list.doubts = pointers;
+	list.has_all_durations = true;
 	for (enum option option = 0; option < OPTION_COUNT; option++) {
 		if (doubts_of(set, option) == NULL)
 			continue;

@@ -263,12 +263,6 @@ def other_nodes_have_a_finding_until_its_remedy_is_followed(site):
             _wait_findings(site[2], [])
 
 
-def a_timeout_without_a_unit_warns_once(site):
-    site[1].etcfs("put", "/quiet", "1")
-    expect(_rollout(site[1], "--timeout 30 /quiet", None).count("means 30 milliseconds") == 1, "one warning")
-    expect("warning" not in _rollout(site[1], "--timeout 30s /quiet"), "none with a unit")
-
-
 def a_rebuilt_member_is_not_done_until_it_syncs_or_gives_up_each_path(site):
     paths = "/etc/app /etc/db /etc/web"
     with _following(site, 3, "mkdir app db web; touch app/main db/main web/main", "", paths) as (_, _, c):

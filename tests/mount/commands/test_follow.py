@@ -4,9 +4,12 @@
 
 import contextlib
 import errno
+import fcntl
 import os
+import pty
 import signal
 import subprocess
+import termios
 import time
 
 from lib.cluster import BUILDDIR, Cluster
@@ -26,7 +29,8 @@ def following(cluster, node, key, command, etcfs=None):
     etcfs = etcfs or [BUILDDIR / "etcfs", "--data-dir", node.data]
     words = [*etcfs, "watch", "--exec", command, "--spread", "100ms", key]
     with open(log, "w", encoding="utf-8") as file:
-        process = subprocess.Popen([str(word) for word in words], stdin=subprocess.DEVNULL, stdout=file, stderr=file)
+        process = subprocess.Popen([str(word) for word in words], stdin=subprocess.DEVNULL, stdout=file, stderr=file,
+                                   start_new_session=True)
     try:
         yield lambda: log.read_text().split("\n")[:-1]
         expect(process.poll() is None, f"etcfs watch still runs: {log.read_text()}")
@@ -303,6 +307,38 @@ def wrong_options_are_refused(cluster):
     expect("--exec" in n1.etcfs("watch", "--check", "true", "/", status=2), "nothing to skip")
     expect("--exec" in n1.etcfs("watch", "--exec", "true", "--json", "/", status=2), "no changes to print")
     expect("--once" in n1.etcfs("lock", "--once", "0", n1 / "job", "true", status=2), "no time")
+    for words in (("watch", "--exec", "true", "--spread", "5", "/"), ("lock", "--once", "5", n1 / "job", "true"),
+                  ("ls", "--timeout", "5000", "/")):
+        expect("with a unit" in n1.etcfs(*words, status=2), f"{words} needs a unit")
+
+
+@contextlib.contextmanager
+def at_a_terminal(node, *words):
+    """Runs etcfs with a controlling terminal, but with other input. Yields the keyboard."""
+    keyboard, terminal = pty.openpty()
+    with subprocess.Popen([BUILDDIR / "etcfs", "--data-dir", node.data, *words], stdin=subprocess.PIPE, stdout=terminal,
+                          stderr=terminal, start_new_session=True,
+                          preexec_fn=lambda: fcntl.ioctl(terminal, termios.TIOCSCTTY, 0)) as process:
+        try:
+            yield keyboard
+        finally:
+            process.terminate()
+            process.wait(scaled(SECONDS))
+            os.close(terminal)
+            os.close(keyboard)
+
+
+def a_command_with_piped_input_can_ask_for_a_password(cluster):
+    n1, answer = cluster[1], cluster.folder / "answer"
+    # The end of the session sends SIGHUP, which must not be what ends the command.
+    command = f"trap '' HUP; read word </dev/tty; sleep 1000 & echo $word $! >{answer}; wait"
+    for words in (("lock", n1 / "asks", command), ("watch", "--exec", command, "/asks")):
+        save(answer, "")
+        with at_a_terminal(n1, *words) as keyboard:
+            os.write(keyboard, b"sesame\n")
+            until(lambda: load(answer).startswith("sesame "), SECONDS, f"the command of {words[0]} reads the password")
+        child = load(answer).split()[1]
+        until(lambda child=child: not os.path.exists(f"/proc/{child}/exe"), SECONDS, "it ends with etcfs")
 
 
 if __name__ == "__main__":
@@ -313,7 +349,7 @@ if __name__ == "__main__":
         the_path_may_lead_through_a_link, a_user_follows_links_beside_files_of_others,
         a_path_without_a_slash_is_a_key_or_a_directory, in_a_pipe_a_line_ends_with_the_value,
         as_process_1_it_ends_by_a_signal, only_a_real_change_runs_the_command,
-        a_typo_that_is_saved_during_the_check_is_not_loaded,
+        a_typo_that_is_saved_during_the_check_is_not_loaded, a_command_with_piped_input_can_ask_for_a_password,
         a_command_that_hangs_ends_with_the_watch, a_job_of_all_machines_runs_once, wrong_options_are_refused,
         needs=["setpriv", "unshare"],
         essential=[a_command_runs_at_the_start_and_after_changes_at_any_depth, a_job_of_all_machines_runs_once])

@@ -107,7 +107,7 @@ def _mistakes(site, taken):
             ({"copy_to": folder / "absent/copy"}, "absent does not exist"),
             ({"audit_log": folder}, "is not a file"),
             ({"audit_log": node / "audit"}, "is inside mount"),
-            ({"read_timeout": "5"}, "use 5s instead, or 5ms"),
+            ({"read_timeout": "5"}, "use 5s for seconds, or 5ms"),
             ({"takeover_timeout": "120"}, "use 120s instead, or 120ms"),
             ({"quota_backend_bytes": "8"}, "use 8GiB instead, or 8B"),
             ({"raed_timeout": "3s"}, "did you mean read-timeout"))
@@ -167,7 +167,7 @@ def a_reload_keeps_the_data_directory(site):
 def a_right_reload_returns_when_the_next_daemon_serves(site):
     """Also with numbers as in etcd, at a port that the running daemon has under another address, and with what the
     messages advise."""
-    for changes in ({"election_timeout": "1000", "heartbeat_interval": "100", "read_timeout": "5000"},
+    for changes in ({"election_timeout": "1000", "heartbeat_interval": "100", "read_timeout": "5s"},
                     {"listen_client_urls": f"http://localhost:{site.node.client_port}", "max_request_bytes": "99B"},
                     {"takeover_timeout": "1ms"}, {}):
         served = site.logged("serving")
@@ -241,6 +241,20 @@ def a_start_only_warns_of_what_earlier_versions_took(site):
     site.node.stop()
 
 
+def a_duration_needs_a_unit_unless_the_node_already_runs_with_it(site):
+    site.node.ensure_stopped()
+    site.write(heartbeat_interval="100", election_timeout="1000")
+    site.node.start().wait_ready()
+    expect(site.check().returncode == 0, "etcd's options need no unit")
+    site.write(read_timeout="5000")
+    expect(site.check().returncode == USAGE and "5000ms" in site.check().stderr, "a new value is refused")
+    save(site.node.data / "doubtful.options", "")  # as release 0.8.0 leaves it
+    expect(site.reload().returncode == 0 and site.check().returncode == 0, "an upgrade keeps the value")
+    site.node.stop()
+    new = _run([BUILDDIR / "etcfsd", "--data-dir", site.folder / "new-node", "--lock-ttl", "20000", "--check"])
+    expect(new.returncode == USAGE and "needs a unit" in new.stderr, f"{new}")
+
+
 def options_that_cannot_be_read_are_tried_again(site):
     """systemd starts no daemon again after status 2 or 3."""
     site.node.ensure_stopped()
@@ -279,4 +293,4 @@ if __name__ == "__main__":
         a_right_reload_returns_when_the_next_daemon_serves, the_former_daemon_returns_if_the_next_one_fails,
         a_node_moves_as_the_refusal_advises, a_missing_program_ends_nothing, a_reload_fails_if_the_daemon_ends,
         a_start_only_warns_of_what_earlier_versions_took, options_that_cannot_be_read_are_tried_again,
-        the_data_of_an_etcd_is_not_passed_over)
+        a_duration_needs_a_unit_unless_the_node_already_runs_with_it, the_data_of_an_etcd_is_not_passed_over)

@@ -23,14 +23,16 @@ static void sizes_are_powers_of_two(void **state)
 static void times_are_milliseconds(void **state)
 {
 	uint64_t ms;
-	assert_int_equal(quantity_ms("250", &ms), ERR_OK);
+	assert_int_equal(quantity_ms("250", &ms), ERR_INVALID);
+	assert_int_equal(quantity_ms("0", &ms), ERR_OK);
+	assert_int_equal(quantity_etcd_ms("250", &ms), ERR_OK);
 	assert_int_equal(ms, 250);
 	assert_int_equal(quantity_ms("10s", &ms), ERR_OK);
 	assert_int_equal(ms, 10000);
 	assert_int_equal(quantity_ms("24h", &ms), ERR_OK);
 	assert_int_equal(ms, 24 * 60 * 60 * 1000);
-	static const char *const same[] = {"90000",        "90s",         "90 s", "1m30s",   "1m 30s",
-	                                   "1 min 30 sec", "1.5 minutes", " 90S", "90000 ms"};
+	static const char *const same[] = {"90s",          "90 s",        "1m30s", "1m 30s",
+	                                   "1 min 30 sec", "1.5 minutes", " 90S",  "90000 ms"};
 	for (size_t at = 0; at < sizeof same / sizeof *same; at++) {
 		assert_int_equal(quantity_ms(same[at], &ms), ERR_OK);
 		assert_int_equal(ms, 90 * 1000);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/keys/descendants.h"
+#include "cli/common/descendants.h"
 
 #include <dirent.h>
 #include <fcntl.h>
