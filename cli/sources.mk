@@ -67,7 +67,6 @@ libcli_a_SOURCES = \
 	cli/keys/show_changes.c cli/keys/show_changes.h \
 	cli/keys/show_keys.c \
 	cli/keys/show_locks.c \
-	cli/local/etckeeper.c cli/local/etckeeper.h \
 	cli/local/extraction.c cli/local/extraction.h \
 	cli/local/links.c cli/local/links.h \
 	cli/local/local.c cli/local/local.h \

@@ -21,6 +21,7 @@
 #include "base/crypto.h"
 #include "base/directory.h"
 #include "base/file.h"
+#include "base/key_directory.h"
 #include "base/label.h"
 #include "base/path.h"
 #include "base/tls/private.h"
@@ -91,6 +92,7 @@ static enum err files_write(struct issue_files *files, const char *directory, st
 {
 	int error = 0;
 	size_t written = 0, renamed = 0;
+	key_directory_hide(directory);
 	while (written < files->count && error == 0) {
 		const struct issue_file *file = &files->files[written++];
 		error = file_write_new(file, file_new_name(files, file));
@@ -538,6 +540,7 @@ static enum err pair_write(const struct issue_request *request, const struct iss
 	struct issue_files files = {0};
 	AUTO_ARENA struct arena arena = {0};
 	const char *copies = arena_format(&arena, "%s/" ISSUE_COPIES, request->ca_directory);
+	key_directory_hide(request->ca_directory);
 	TRY(issue_make_directory(request->directory, problem));
 	TRY(issue_make_directory(copies, problem));
 	X509 *former = former_read(request);

@@ -11,7 +11,6 @@
 #include "base/host.h"
 #include "base/name.h"
 #include "base/owner.h"
-#include "cli/local/etckeeper.h"
 #include "client/node/setup_node.h"
 #include "client/terminal/terminal.h"
 
@@ -75,7 +74,6 @@ static enum cli_exit command_cert_init(const struct invocation *invocation, stru
 		return command_fail(EXIT_USAGE, "--dir must not be an empty string; specify the CA directory");
 	if (issue_ca(directory, CERT_CA_DAYS, &expiry_s, &problem) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
-	etckeeper_warn_of_ca(directory);
 	terminal_print("Created a CA in %s, valid until %s. Keep " ISSUE_CA_KEY
 	               " secret: anyone who has it can join the cluster.\n"
 	               "\n"

@@ -13,7 +13,6 @@
 #include "base/tls/tls.h"
 #include "cli/cert/cert.h"
 #include "cli/setup/setup.h"
-#include "cli/local/etckeeper.h"
 
 enum { SETUP_REUSE_DAYS_MIN = 365 /* a new machine does not get a certificate that expires sooner */ };
 
@@ -37,9 +36,7 @@ enum err setup_make_ca(struct setup *setup)
 		return ERR_OK;
 	}
 	TRY(setup_make_directory(setup->ca_directory, 0700, &setup->problem));
-	TRY(issue_ca(setup->ca_directory, CERT_CA_DAYS, &expiry_s, &setup->problem));
-	etckeeper_warn_of_ca(setup->ca_directory);
-	return ERR_OK;
+	return issue_ca(setup->ca_directory, CERT_CA_DAYS, &expiry_s, &setup->problem);
 }
 
 enum err setup_check_ca(struct setup *setup)

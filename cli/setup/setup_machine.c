@@ -11,6 +11,7 @@
 #include "base/directory.h"
 #include "base/file.h"
 #include "base/has_run.h"
+#include "base/key_directory.h"
 #include "base/path.h"
 
 #define SETUP_RECORD "setup-record"
@@ -171,6 +172,8 @@ static enum err machine_write_certificates(const char *directory, const struct s
 	enum err err = setup_make_directory(directory, 0700, problem);
 	if (err == ERR_OK)
 		err = record_write(directory, file, arena, problem);
+	if (err == ERR_OK)
+		key_directory_hide(directory);
 	for (enum setup_part part = SETUP_PART_CA; part < SETUP_PARTS && err == ERR_OK; part++) {
 		const char *path = arena_format(arena, "%s/%s", directory, setup_part_name(part));
 		if (file->parts[part].size > 0)
@@ -183,6 +186,7 @@ static void machine_remove_certificates(const char *directory, struct arena *are
 {
 	for (enum setup_part part = SETUP_PART_CA; part < SETUP_PARTS; part++)
 		unlink(arena_format(arena, "%s/%s", directory, setup_part_name(part)));
+	unlink(arena_format(arena, "%s/" KEY_DIRECTORY_IGNORE_FILE, directory));
 	unlink(arena_format(arena, "%s/" SETUP_RECORD, directory));
 	rmdir(directory);
 }

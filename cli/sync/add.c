@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include "base/visible.h"
-#include "cli/local/etckeeper.h"
 #include "cli/sync/diff.h"
 #include "cli/sync/entry.h"
 #include "cli/sync/show.h"
@@ -325,8 +324,6 @@ static enum cli_exit command_sync_add(const struct invocation *invocation, struc
 		if (status == EXIT_OK)
 			warnings_print(&all[at], arena);
 	}
-	if (status == EXIT_OK)
-		etckeeper_warn_of_ca(CERT_SITE_DIRECTORY);
 	if (status == EXIT_OK && invocation->dry_run && !invocation->json)
 		printf("dry run: nothing was changed, and no check was run\n");
 	enum cli_exit finished = session.summary.n_paths != 0 ? add_finish(&session) : EXIT_OK;

@@ -146,11 +146,8 @@ def a_renewed_certificate_is_served_by_all(site):
 
 @after(nginx_keeps_its_local_settings)
 def etckeeper_commits_synced_changes_but_no_keys(site):
-    ignore, = PAGE.take("etckeeper")
     for machine in pair(site):
         install_spare(machine, "etckeeper")
-        expect("node.key" in machine.run("git -C /etc ls-files"), "the recipe is needed")
-        paste(machine, ignore.text)
     roll_out(site, "echo '# for etckeeper' >>/etc/nginx/nginx.conf", "/etc/nginx")
     for machine in pair(site):
         machine.run("etckeeper commit daily && etcfs sync")

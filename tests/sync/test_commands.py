@@ -6,6 +6,7 @@ import json
 import subprocess
 import sys
 
+from lib.cluster import Cluster
 from lib.harness import expect, scaled, sh, until
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site, tree
@@ -201,16 +202,53 @@ def keys_stay_with_their_certificates(site):
         expect(b.text("ssl/private/ssl-cert-snakeoil.key") == "m2\n", "the snakeoil key stays")
 
 
-def etckeeper_commits_no_secret_unnoticed(site):
+def _keys_in_git(machine, top="/etc"):
+    return machine.sh(f"cd {top}; git init -q; git add -A; git grep --cached -l 'PRIVATE KEY' || true").split()
+
+
+def etckeeper_commits_no_secret(site):
     with site.machines(2) as (a, b):
-        a.sh(f"{APP}; etcfs sync add /etc/app; mkdir -p $ROOT/image/etc; git init -q $ROOT/image/etc")
-        _says(a.sh("cd $ROOT; etcfs setup --root image --name n1 n1=127.0.0.1"), "etckeeper does not ignore")
-        _says(b.sh("git init -q; etcfs cert init --dir etcfs-ca"), "not ignore the private key /etc/etcfs-ca/ca.key")
-        said = b.sh("mkdir app; echo old >app/main; git add -A; etcfs sync add --yes /etc/app")
-        b.sh(said.split("from now on, run: ")[1].splitlines()[0])
-        expect("etckeeper" not in b.sync("add /etc/app"), "the suggested command ends the warning")
+        a.sh(f"{APP}; etcfs sync add /etc/app; cd $ROOT; mkdir one two")
+        a.sh("cd $ROOT; etcfs setup --root one --name n1 n1=127.0.0.1 n2=127.0.0.2; etcfs setup --root two *n2.setup")
+        expect(_keys_in_git(a, "$ROOT/one/etc") + _keys_in_git(a, "$ROOT/two/etc") == [], "setup hides all keys")
+        b.sh("etcfs cert init --dir ca; etcfs cert node --dir ca n1; rm ca/.gitignore ca/n1/.gitignore")
+        b.sh("etcfs cert user --dir ca bob; cp -r ca/bob bob")
+        expect(_keys_in_git(b) == [], "a CA from an earlier release is hidden when it is used, and so are copies")
+        b.sh("mkdir app; echo old >app/main; etcfs sync add --yes /etc/app")
         tracked = b.sh("test -d etcfs-sync/.kept; git add -A; git ls-files")
-        expect("etc:app" in tracked and "ca.key" not in tracked and ".kept" not in tracked, f"git has:\n{tracked}")
+        expect("etc:app" in tracked and ".kept" not in tracked, f"git has:\n{tracked}")
+
+
+def other_directories_get_no_gitignore(site):
+    with site.machines(1) as (a,):
+        a.sh("mkdir -p app ssl/private here; touch app/other.key; etcfs cert init --dir ssl/private; "
+             "etcfs cert init --dir app; etcfs cert node --dir app n1; cd here; etcfs cert init --dir .")
+        expect(a.sh("find . -name .gitignore").split() == ["./app/n1/.gitignore"], "only the new directory has one")
+
+
+def a_daemon_hides_the_keys_of_an_existing_machine(site):
+    with site.machines(1) as (a,), Cluster(1, starts=False) as cluster:
+        a.sh("etcfs cert init --dir etcfs-ca; etcfs cert node --dir etcfs-ca n1; cp -r etcfs-ca/n1 etcfs-certificates; "
+             "cp -r etcfs-ca/n1 shared; touch shared/other.key; find . -name .gitignore -delete")
+        url = cluster[1].client_url.replace("http:", "https:")
+        for directory in ("shared", "etcfs-certificates"):
+            cluster[1].options.update(certificates=a / directory, listen_client_urls=url)
+            cluster[1].start().wait_ready().stop()
+        expect(_keys_in_git(a) == ["shared/node.key"], "all but the directory that is not ours")
+
+
+def a_ca_without_a_node_says_how_to_publish_a_revocation(site):
+    with site.machines(1) as (a,), Cluster(1, starts=False) as cluster:
+        a.sh("etcfs cert init --dir etcfs-ca; etcfs cert node n1; etcfs cert user bob")
+        revoke = "env -u ETCFS_DATA_DIR etcfs cert revoke --publish bob"
+        said = a.sh(f"! {revoke}")
+        _says(said, "listen-client-urls", "'etcfs cert user --admin NAME'", "--certificates /etc/etcfs-ca/NAME")
+        expect("etcfs setup" not in said, said)
+        url = cluster[1].client_url.replace("http:", "https:")
+        cluster[1].options.update(certificates=a / "etcfs-ca/n1", listen_client_urls=url)
+        cluster[1].start().wait_ready()
+        said = a.sh(f"etcfs cert user --admin anna; {revoke} --endpoint {url} --certificates /etc/etcfs-ca/anna")
+        _says(said, "The list is published")
 
 
 def add_warns_of_bind_mounted_files(site):

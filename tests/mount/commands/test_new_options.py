@@ -108,7 +108,7 @@ def _mistakes(site, taken):
             ({"audit_log": folder}, "is not a file"),
             ({"audit_log": node / "audit"}, "is inside mount"),
             ({"read_timeout": "5"}, "use 5s for seconds, or 5ms"),
-            ({"takeover_timeout": "120"}, "use 120s instead, or 120ms"),
+            ({"takeover_timeout": "120"}, "use 120s for seconds"),
             ({"quota_backend_bytes": "8"}, "use 8GiB instead, or 8B"),
             ({"raed_timeout": "3s"}, "did you mean read-timeout"))
 
