@@ -275,9 +275,6 @@ enum err report_send(struct report *report, struct cluster *cluster, struct prob
 	AUTO_ARENA struct arena arena = {0};
 	Etcfs__Control__SyncReportRequest request = {.base = PROTO_BASE(etcfs__control__sync_report_request),
 	                                             .follower = report_follower(report, &cluster->client, &arena)};
-	for (size_t at = 0; at < report->follower.n_paths; at++)
-		request.held += report->paths[at]->held +
-		                (report->paths[at]->state == ETCFS__CONTROL__FOLLOWED_STATE__reload_failed);
 	const Etcfs__Control__SyncReportResponse *response;
 	return cluster_ask(cluster, &(struct cluster_call){"sync_report", &request.base, false, &arena}, &response,
 	                   ret_problem);

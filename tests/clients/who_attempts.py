@@ -101,7 +101,7 @@ FILES = [
     _change("Node.restore", ALL_FILES, REST, _changed_file),
     _change("Node.apply", ALL_FILES, REST, _new_file),
     Attempt("Node.sync_list", ALL_FILES, REST, {"path": "/closed"}),
-    Attempt("Node.sync_report", ALL_FILES, REST, {"held": 0}),
+    Attempt("Node.sync_report", ALL_FILES, REST, {"follower": {"name": "absent"}}),
     Attempt("Node.watch", ALL_FILES, REST, what="as a follower", shows="hidden-name",
             fields=lambda site: {"path": "/", "start_revision": site.first_revision, "follower": {"name": "one"}}),
     Attempt("Node.rollout", ALL_FILES, REST, {"path": "/shared"}),
