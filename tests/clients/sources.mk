@@ -23,7 +23,6 @@ CLIENTS_TESTS_LONG = \
 	tests/clients/test_drill_long.py \
 	tests/clients/test_etcd_snapshot_long.py \
 	tests/clients/test_former_commands.py \
-	tests/clients/test_founding.py \
 	tests/clients/test_hardened_long.py \
 	tests/clients/test_kubernetes_long.py \
 	tests/clients/test_mirror.py \
@@ -31,27 +30,12 @@ CLIENTS_TESTS_LONG = \
 	tests/clients/test_page_long.py \
 	tests/clients/test_prometheus_long.py \
 	tests/clients/test_upgrade.py \
-	tests/clients/test_upgrade_fourth.py \
-	tests/clients/test_upgrade_fifth.py \
-	tests/clients/test_upgrade_sixth.py \
-	tests/clients/test_upgrade_newest.py \
-	tests/clients/test_upgrade_history.py \
-	tests/clients/test_upgrade_learners.py \
-	tests/clients/test_upgrade_many_long.py \
-	tests/clients/test_upgrade_second.py \
-	tests/clients/test_upgrade_snapshot.py \
 	tests/clients/test_upgrade_supervised.py \
 	tests/clients/test_upgrade_sync.py \
-	tests/clients/test_upgrade_sync_fourth.py \
-	tests/clients/test_upgrade_sync_fifth.py \
-	tests/clients/test_upgrade_sync_sixth.py \
-	tests/clients/test_upgrade_sync_newest.py \
-	tests/clients/test_upgrade_third.py \
 	tests/clients/test_upgrade_watches.py \
 	tests/clients/test_users_long.py \
 	tests/clients/test_watch_long.py \
-	tests/clients/test_who_can_long.py \
-	tests/clients/test_who_observes_long.py
+	tests/clients/test_who_can_long.py
 TESTS += $(CLIENTS_TESTS)
 EXHAUSTIVE_TESTS += $(CLIENTS_TESTS_EXHAUSTIVE)
 EXTRA_DIST += $(CLIENTS_TESTS) $(CLIENTS_TESTS_EXHAUSTIVE) $(CLIENTS_TESTS_LONG)

@@ -1,23 +1,21 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""The command line and the daemon work together across versions: an earlier etcfs with the current daemon, and the
-current etcfs with an earlier daemon.
+"""The command line and the daemon work together across releases: the previous etcfs with the current daemon, and
+the current etcfs with the previous daemon.
 
     BUILDDIR=build tests/clients/test_former_commands.py
 
 Each pair runs the same commands on a new node. A field that both versions know must have the same value.
 """
 
-import contextlib
 import json
-import os
 import subprocess
 import tempfile
 from pathlib import Path
 
-from lib import etcdctl, former
+from lib import former
 from lib.cluster import Cluster
-from lib.harness import BUILDDIR, expect, load, save, scaled, sh
+from lib.harness import BUILDDIR, expect, scaled
 from lib.runner import run
 
 # (words, standard input). {lease} is the last granted lease.
@@ -40,7 +38,8 @@ COMMANDS = (
 # Fields that differ for each node or each start.
 VOLATILE = {"id", "member_id", "cluster_id", "inode", "time", "at_time", "granted", "up_since", "heard", "version",
             "keys", "checksum", "checksum_index", "peer_urls", "client_urls", "store_bytes", "log_bytes",
-            "memory_bytes", "cluster_version", "commit", "applied", "first_index", "last_index", "lag", "term"}
+            "memory_bytes", "cluster_version", "commit", "applied", "first_index", "last_index", "lag", "term",
+            "mount", "since"}
 
 
 class Session:
@@ -113,11 +112,6 @@ class Versions:
             self._cluster.start()
             return Session(commands, self._cluster[1], self._folder.name)
 
-    @contextlib.contextmanager
-    def node(self):
-        with Cluster(1) as self._cluster:
-            yield self._cluster[1], self._cluster.folder
-
     def kill_all(self):
         self._cluster.kill_all()
 
@@ -130,72 +124,6 @@ def the_command_line_works_with_a_former_daemon(versions):
     versions.session(versions.former, versions.former).expect_like(versions.session(BUILDDIR, versions.former))
 
 
-def a_former_backup_job_works_unless_its_format_would_lose_data(versions):
-    second, third = (former.programs(commit) for commit in (former.SECOND, former.THIRD))
-    with versions.node() as (node, folder):
-        def etcfs(programs, words, status=0):
-            return sh(f"'{programs}/etcfs' --data-dir {node.data} {words}", status=status, cwd=folder)
-
-        def back_up(option, fits):
-            for programs in (second, third):
-                knows = fits or programs == third
-                said = etcfs(programs, f"backup {option} file", 0 if knows else 1)
-                expect(knows or "newer version" in said, said)
-                for reader in (programs, BUILDDIR) if knows else (BUILDDIR,):
-                    etcfs(reader, "backup check file")
-                expect(etcfs(BUILDDIR, "backup diff file") == "", "the backup has all files")
-
-        def put(words):
-            etcdctl.run(node, "put", *words.split())
-        put("/d/small one")
-        put("/d/large " + "x" * 5000)
-        for option in ("", "--history", "--etcd"):
-            back_up(option, fits=True)
-        etcfs(second, "backup --history file")
-        for programs in (second, BUILDDIR):
-            with Cluster(1, starts=False) as restored:
-                restored[1].program, restored[1].options["restore"] = programs / "etcfsd", folder / "file"
-                restored.start()
-                expect(load(restored[1] / "d/large") == "x" * 5000, f"{programs} restores the backup")
-        etcfs(BUILDDIR, "backup file")
-        etcfs(second, "backup check file", 1)  # a current client gets the current format
-
-        (folder / "new").write_text("two", encoding="ascii")
-        etcfs(BUILDDIR, "apply --message why --to /d/small new")
-        back_up("", fits=False)
-        put("/d/small three")
-        back_up("", fits=True)
-        back_up("--history", fits=False)
-        node.etcfs("compact")  # it removes the message, but marks the previous value as erased
-        back_up("", fits=False)
-        os.rename(node / "d", node / "renamed")
-        put("/renamed/small four")
-        back_up("", fits=False)
-    with versions.node() as (node, folder):
-        put("/key one")
-        etcdctl.run(node, "compact", str(node.status()["revision"]))
-        back_up("", fits=True)
-        back_up("--history", fits=False)
-
-
-def backups_with_a_byte_order_mark_in_the_passphrase_still_open(versions):
-    """Up to 0.3.0, the key was made from the bytes of the file, whatever their encoding was."""
-    third = former.programs(former.THIRD)
-    with versions.node() as (node, folder):
-        save(folder / "plain", "word\n")
-        for encoding in ("utf-8-sig", "utf-16"):
-            (folder / encoding).write_bytes("word\r\n".encode(encoding))
-            sh(f"'{third}/etcfs' --data-dir {node.data} backup ./old --passphrase-file {encoding}", cwd=folder)
-            node.etcfs("backup", "check", "old", "--passphrase-file", encoding, cwd=folder)
-            node.etcfs("backup", "./new", "--passphrase-file", encoding, cwd=folder)
-            node.etcfs("backup", "check", "new", "--passphrase-file", "plain", cwd=folder)
-        (folder / "empty").write_bytes("\r\n".encode("utf-8-sig"))
-        said = node.etcfs("backup", "./new", "--passphrase-file", "empty", cwd=folder, status=1)
-        expect("is empty" in said, said)
-
-
 if __name__ == "__main__":
     run(Versions(), a_former_command_line_works_with_the_daemon, the_command_line_works_with_a_former_daemon,
-        a_former_backup_job_works_unless_its_format_would_lose_data,
-        backups_with_a_byte_order_mark_in_the_passphrase_still_open, needs=["git", "autoreconf", "etcdctl"],
-        prepare=former.build_all)
+        needs=["git", "autoreconf"], prepare=former.programs)

@@ -1,6 +1,6 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""FIPS mode with the real module of Debian 13, and a member in FIPS mode beside one of release 0.4.0.
+"""FIPS mode with the real module of Debian 13.
 
 The script runs in a mount namespace of its own, in which Debian 13's libraries cover those of this machine. So the
 programs of this build use its OpenSSL."""
@@ -11,10 +11,10 @@ import sysconfig
 from pathlib import Path
 
 import hardened
-from hardened import ED25519, P256, Hardened
-from lib import crypto, former
+from hardened import Hardened
+from lib import crypto
 from lib.harness import BUILDDIR, expect, sh
-from lib.runner import Group, after, run_groups
+from lib.runner import Group, run_groups
 
 ROOT = BUILDDIR / "deb/trixie-fips"
 LIBRARIES = Path("/usr/lib", sysconfig.get_config_var("MULTIARCH"))
@@ -23,7 +23,6 @@ IN_THE_WAY, CLONE_NEWNS = 3, 0x20000
 
 def prepare():
     """The packages are kept for the next run."""
-    former.programs(former.FOURTH)
     if not ROOT.exists():
         shutil.rmtree(f"{ROOT}.new", ignore_errors=True)
         ROOT.parent.mkdir(exist_ok=True)
@@ -62,40 +61,7 @@ def p256_token_keys_work(cluster):
         sh(f"{BUILDDIR}/tests/unit/api/auth/test_token {case}", env={"OPENSSL_CONF": str(cluster.fips)})
 
 
-def an_older_member_works_beside_one_in_fips_mode(cluster):
-    old, usual, fips = cluster
-    cluster.secure()
-    for node in (old, usual):
-        crypto.configure(node, None)
-        node.program = former.programs(former.FOURTH) / "etcfsd"
-    cluster.start()
-    cluster.enable_users()
-    before = cluster.login(usual, ED25519)
-    usual.stop()
-    usual.program = fips.program
-    usual.start().wait_ready()
-    for token in (before, cluster.login(usual, ED25519), cluster.login(old, ED25519)):
-        cluster.wait_accepted(old, token)
-        cluster.wait_accepted(usual, token)
-    token = cluster.login(fips, P256)
-    cluster.wait_accepted(usual, token)
-    expect(not cluster.accepts(old, token), "the older member tells the client to log in again")
-
-
-@after(an_older_member_works_beside_one_in_fips_mode)
-def an_older_release_reads_backups_or_says_why_not(cluster):
-    old = f"{former.programs(former.FOURTH)}/etcfs backup"
-    sh(f"{old} --data-dir {cluster[1].data} --passphrase-file passphrase ./old", cwd=cluster.folder)
-    cluster.run(None, "etcfs", "backup", "check", "--passphrase-file", "passphrase", "./old")
-    for name, config, status in (("./usual", None, 0), ("./fips", cluster.fips, 1)):
-        cluster.run(config, "etcfs", "--data-dir", cluster[3].data, "backup", "--passphrase-file", "passphrase", name)
-        said = sh(f"{old} check --passphrase-file passphrase {name}", cwd=cluster.folder, status=status)
-    expect("newer version of etcfs" in said, said)
-
-
 if __name__ == "__main__":
     run_groups(
-        Group(Hardened(3, lambda folder: crypto.without(folder, *crypto.NOT_IN_FIPS)),
-              an_older_member_works_beside_one_in_fips_mode, an_older_release_reads_backups_or_says_why_not),
         Group(Hardened(3, real_module), short_token_keys_are_refused, p256_token_keys_work, *hardened.CASES),
         needs=["curl", "mmdebstrap", "openssl"], prepare=prepare)

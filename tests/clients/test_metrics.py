@@ -48,12 +48,6 @@ def each_peer_has_its_traffic_and_round_trips(cluster):
     os.remove(cluster[2] / "large")
 
 
-def a_single_node_has_samples_of_peer_traffic(_):
-    with SteadyCluster(1) as (node,):
-        for direction in ("sent", "received"):
-            expect(Metrics(node).value(f"etcd_network_peer_{direction}_bytes_total") == 0, f"nothing was {direction}")
-
-
 def a_member_that_is_down_is_named(cluster):
     node, down = cluster[1], cluster[3]
     failures = [grows(node, FAILURES, To=etcd_id(down)), grows(node, "etcfs_member_send_failures_total", member="n3")]
@@ -136,5 +130,4 @@ def calls_are_timed(cluster):
 if __name__ == "__main__":
     run(SteadyCluster(3), each_peer_has_its_traffic_and_round_trips, the_mount_counts_requests_errors_and_times,
         a_save_that_waits_for_the_leader_is_slow, events_have_a_delay, calls_are_timed, a_member_that_is_down_is_named,
-        a_name_stays_text_and_a_removed_member_disappears, a_single_node_has_samples_of_peer_traffic,
-        needs=["etcdctl"])
+        a_name_stays_text_and_a_removed_member_disappears, needs=["etcdctl"])

@@ -1,6 +1,6 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster of an earlier version is upgraded node by node under load. No data is lost, and no client gets an error.
+"""A cluster of the previous release is upgraded node by node under load. No data is lost, and no client gets an error.
 
     BUILDDIR=build tests/clients/test_upgrade.py
 """
@@ -24,14 +24,9 @@ from lib.runner import run
 from lib.users import UID, logged_in
 
 PATIENCE = 60
-FORMER_VERSION = 5  # The cluster version that the earlier programs begin with.
 CHANGES = 100  # Changes that a watcher must get over a restart in place.
 MARK_EVERY = 1024  # Entries between two checksums that members compare.
 SAVE_SECONDS, PUT_SECONDS = 0.3, 0.2  # Pauses between the writes of one writer; each change is looked up in the end.
-IN_THE_WAY = 3  # The exit status of a daemon that a restart would not help.
-EARLY = former.FIRST, former.SECOND
-REFUSALS = {former.FIRST: "this data was written by a newer version of etcfsd: start that one",
-            former.SECOND: "a newer version of etcfsd wrote this data: start that version"}
 
 # The earlier program writes every kind of file and attribute.
 FILES = """
@@ -44,16 +39,15 @@ echo gone >gone && rm gone && echo moved >before && mv before deep/after
 echo leaving >leaving && setfattr -n user.etcfs.ttl -v 1h leaving && head -c 300000 /dev/urandom >large
 mkdir empty && head -c 9000 /dev/urandom >linked && head -c 9000 /dev/urandom >linked && ln linked linked-too
 """
-# No segment is longer than 255 bytes: the earlier program shows such a segment under another name.
 KEYS = (b"set/no/path", b"/set//empty", b"/set/plain/below", "/set/größe".encode())
 
 
 class Former(Cluster):
     """The program of each node is a symbolic link, which first points to the earlier program."""
 
-    def __init__(self, commit, **options):
+    def __init__(self, **options):
         super().__init__(3, starts=False, **options)
-        self.commit, self.programs, self.version = commit, former.programs(commit), former.KNOWS[commit]
+        self.programs, self.version = former.programs(), None
 
     def __enter__(self):
         super().__enter__()
@@ -61,18 +55,11 @@ class Former(Cluster):
             self.give(node, self.programs)
         try:
             self.start()
-            if self.version > FORMER_VERSION:
-                until(lambda: all(node.status()["cluster_version"] == self.version and self.has_converted(node)
-                                  for node in self), PATIENCE,
-                      "the earlier program has raised the version")
+            self.version = until(lambda: self[1].status()["cluster_version"], PATIENCE, "the cluster has a version")
         except BaseException as error:
             self.__exit__(Failure, error, None)
             raise
         return self
-
-    def has_converted(self, node):
-        """Only the first two releases begin with records that need a conversion."""
-        return self.commit not in EARLY or " records_converted " in node.log.read_text(errors="replace")
 
     def give(self, node, folder):
         node.program = node.folder / "etcfsd"
@@ -131,8 +118,6 @@ class Upgrade(Exercise):
         for each in self.cluster:
             until(lambda each=each: each.status()["cluster_version"] == newest, PATIENCE,
                   f"{each.name} has version {newest}")
-            until(lambda each=each: self.cluster.has_converted(each), PATIENCE,
-                  f"{each.name} has converted the older records")
             wait_ended(each, "versions")
         self.expect_alike()
 
@@ -179,17 +164,8 @@ class Upgrade(Exercise):
                f"{node.name} must keep the cluster version of the others")
         for each in self.cluster:
             self.picture.expect_hash_at(each)
-        if self.cluster.commit in EARLY:
-            self._expect_no_rollouts_or_messages(node, formers)
-        sh(logged_in(UID, f"echo mixed >{node / 'by-sudo'}"))  # all members must record her, or none
+        sh(logged_in(UID, f"echo mixed >{node / 'by-sudo'}"))
         self.expect_alike()
-
-    def _expect_no_rollouts_or_messages(self, node, formers):
-        until(lambda: node.etcfs("rollout", "--timeout", "1ms", status=1).count("too old to report") == len(formers),
-              PATIENCE, f"a rollout names {formers}, and does not ask them")
-        for each in self.cluster:
-            said = each.etcfs("restore", "-m", "why", "--at", 2, "/set", status=1)
-            expect("--message requires cluster version" in said, f"{each.name} must not lose a message: {said}")
 
     def expect_alike(self):
         """All members compare a checksum that is newer than this call. It is the same, and there is no alarm."""
@@ -240,7 +216,6 @@ class Picture:
         return self._exercise.ask(node, "Maintenance.HashKV", {"revision": self._revision}).hash
 
     def expect_hash_at(self, node):
-        """Only until the cluster's version is raised: then folders are no keys any more."""
         expect(self._hash_of(node) == self._hash, f"{node.name} must have the hash from before the upgrade")
 
     def expect_same_hash(self, cluster):
@@ -258,10 +233,8 @@ class Picture:
         }
 
     def _keys(self, node, revision):
-        """Without folders, which were keys before the upgrade."""
         everything = {"key": b"\0", "range_end": b"\0", "revision": revision}
-        found = self._exercise.ask(node, "KV.Range", everything).kvs
-        return str([record for record in found if not record.key.endswith(b"/")])
+        return str(list(self._exercise.ask(node, "KV.Range", everything).kvs))
 
     def expect_at(self, node):
         for part, text in self._of(node).items():
@@ -310,36 +283,18 @@ def the_former_command_line_goes_on_working(cluster):
     expect("/by-hand" in etcfs("log", "--limit", "1", "/by-hand"), "log")
     sh(logged_in(UID, f"{BUILDDIR / 'etcfs'} together -m why {cluster[1] / 'set'} touch {cluster[1] / 'set/why'}"))
     expect("why" not in (said := etcfs("log", "--limit", "1", "/set")).replace("/why", ""), f"log says {said}")
-    if cluster.commit != former.FIRST:
-        expect(said == cluster[1].etcfs("log", "--limit", "1", "/set"), "in a pipe, log prints what it did")
+    expect(said == cluster[1].etcfs("log", "--limit", "1", "/set"), "in a pipe, log prints what it did")
     expect("n2" in etcfs("members"), "members")
     etcfs("del", "/by-hand")
 
 
-def the_former_program_refuses_what_it_does_not_know(cluster):
-    node = cluster[3]
-    node.stop()
-    cluster.give(node, cluster.programs)
-    expect(node.start().process.wait(scaled(PATIENCE)) == IN_THE_WAY,
-           f"the daemon must end with status {IN_THE_WAY}, not {node.process.returncode}")
-    expect(REFUSALS[cluster.commit] in node.log_tail(), "the log gives the reason")
-    cluster.give(node, BUILDDIR)
-    node.start().wait_ready()
-
-
 def the_former_program_can_return(cluster):
-    """For a release that knows the newest cluster version."""
+    """This holds as long as the new release does not raise the cluster version."""
     cluster.restart(cluster[3], cluster.programs)
     expect_same_text(listing(cluster[1] / "set"), listing(cluster[3] / "set"), "the files after a downgrade")
 
 
-def main(commit):
-    going_back = the_former_program_refuses_what_it_does_not_know if commit in REFUSALS else \
-        the_former_program_can_return
-    run(lambda: Former(commit, watch_progress_notify_interval=NOTICES),
-        a_cluster_is_upgraded_node_by_node_under_load, the_former_command_line_goes_on_working,
-        going_back, needs=["setfacl", "setfattr", "git", "autoreconf"])
-
-
 if __name__ == "__main__":
-    main(former.FIRST)
+    run(lambda: Former(watch_progress_notify_interval=NOTICES), a_cluster_is_upgraded_node_by_node_under_load,
+        the_former_command_line_goes_on_working, the_former_program_can_return,
+        needs=["setfacl", "setfattr", "git", "autoreconf"])

@@ -7,7 +7,7 @@ import os
 from lib import former, restarts
 from lib.cluster import Cluster
 from lib.faults import wait_finding
-from lib.harness import BUILDDIR, expect, load, save, sh
+from lib.harness import BUILDDIR, expect, save, sh
 from lib.recorder import Recorder
 from lib.runner import run
 
@@ -24,7 +24,7 @@ def _prepare(cluster):
     node.ensure_stopped()
     node.prefix = ["env", "ETCFSD_SUPERVISE=1", f"RUNTIME_DIRECTORY={node.folder}", f"FAULTY_CRASH={node.folder}",
                    *node.prefix]
-    return node, former.programs(former.NEWEST) / "etcfsd", BUILDDIR / "tests/mount/faulty"
+    return node, former.programs() / "etcfsd", BUILDDIR / "tests/mount/faulty"
 
 
 def the_mount_outlasts_upgrades_downgrades_and_crashes(cluster):
@@ -48,21 +48,36 @@ def the_mount_outlasts_upgrades_downgrades_and_crashes(cluster):
     recorder.stop()
 
 
-def a_downgrade_that_cannot_keep_the_mount_says_so(cluster):
-    """0.7.0 cannot serve a mount that shows a child of the FUSE root (decision 0022)."""
+def a_reload_keeps_the_mount_of_a_node_with_former_options(cluster):
+    """COMPAT 0.8.0: it sets the connection up with other flags for `reads = open`."""
     node, old, new = _prepare(cluster)
+    node.options.update(reads="open", share_lease=True, reuse_directory_attributes=True)
+    _install(node, old)
+    save(node.start().wait_ready() / "kept", "content")
+    with open(node / "kept", encoding="ascii") as file:
+        for program in new, new, old:
+            restarts.wait_settled(node)
+            _install(node, program)
+            sh(" ".join(node.command(reload=True)))
+            restarts.wait_settled(node)
+            restarts.crash(node)
+            expect(os.pread(file.fileno(), 100, 0) == b"content", f"the file stays open under {program}")
+
+
+def a_downgrade_keeps_a_mount_of_this_release(cluster):
+    node, old, new = _prepare(cluster)
+    node.options.update(reads=None)
     _install(node, new)
     save(node.start().wait_ready() / "kept", "content")
-    restarts.wait_settled(node)
-    _install(node, old)
-    said = sh(" ".join(node.command(reload=True)), status=1)
-    expect(f"had to mount {node.mount} again" in said, said)
-    expect(os.path.samefile(f"/proc/{node.daemon_pid()}/exe", old), "the last release runs")
-    expect(load(node.wait_ready() / "kept") == "content", "its mount has the files")
-    wait_finding(node, "crashed", "n1")
+    with open(node / "kept", encoding="ascii") as file:
+        restarts.wait_settled(node)
+        _install(node, old)
+        sh(" ".join(node.command(reload=True)))
+        expect(os.path.samefile(f"/proc/{node.daemon_pid()}/exe", old), "the last release runs")
+        expect(file.read() == "content", "the file is still open")
 
 
 if __name__ == "__main__":
     run(Cluster(1, starts=False, supervise=True), the_mount_outlasts_upgrades_downgrades_and_crashes,
-        a_downgrade_that_cannot_keep_the_mount_says_so, needs=["git", "autoreconf"],
-        prepare=lambda: former.programs(former.NEWEST))
+        a_reload_keeps_the_mount_of_a_node_with_former_options, a_downgrade_keeps_a_mount_of_this_release,
+        needs=["git", "autoreconf"], prepare=former.programs)

@@ -1,15 +1,13 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""etcfs sync loads the lists and the state of the third release, and works in one cluster with its service."""
+"""etcfs sync loads the lists and the state of the previous release, and works in one cluster with its service."""
 
 import itertools
 import sys
 
-from lib import former
 from lib.harness import BUILDDIR, expect, load, save, until
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site, tree
-from sync.named import edit, named_machines
 from test_upgrade import Former
 
 FILES = "mkdir app; for name in a b c d e; do echo 1 >app/$name; done; useradd -p hash -G sudo boss"
@@ -87,22 +85,6 @@ def an_interrupted_installation_is_completed_without_the_node(site):
         a.wait_same()
 
 
-def a_downgrade_holds_a_path_with_a_test_and_reads_its_state(site):
-    with site.machines(1) as (a,):
-        a.sh(f"{FILES}; etcfs sync add /etc/app --test true --staged --reload '! grep fatal /etc/app/a'")
-        a.serve().sh("echo fatal >app/a")
-        until(lambda: "sync_reverted" in load(a.log) and a.text("app/a") == "1\n", ARRIVAL_SECONDS, "it is reverted")
-        _install(a, site.programs)
-        save(site[1] / "app/b", "2\n")
-        a.serve().sync("", status=1)
-        until(lambda: "sync_held path=/etc/etcfs-sync/etc:app" in load(a.log), ARRIVAL_SECONDS, "the path is held")
-        expect(a.text("app/b") == "1\n", "no change is installed without its test")
-        a.sh("sed -i '/^test\\|^staged/d' etcfs-sync/etc:app")
-        a.wait_for("app/b", "2\n")
-        a.wait_same()
-        expect(load(site[1] / "app/a") == "1\n", "the rejected edit stays unpublished")
-
-
 def both_services_exchange_files_hosts_and_accounts(site):
     with site.machines(2) as machines:
         _install(machines[1], site.programs)
@@ -124,46 +106,22 @@ def both_services_exchange_files_hosts_and_accounts(site):
             sender.sh("etcfs rollout --wait")
 
 
-def a_plan_works_under_an_old_leader(site):
-    site[1].etcfs("leader", "move", "n2")
-    with site.machines(2) as (new, old):
-        _install(old, site.programs)
-        new.sh("mkdir app; echo 1 >app/a; etcfs sync add --yes /etc/app --staged --check '! grep -r typo /etc/app'")
-        old.sync("add --yes /etc/app")
-        new.serve().settle()
-        old.serve().settle()
-        said = site[1].etcfs("rollout", "plan", "/app", "--stages", "1,all", "--bake", "0")
-        expect("do not protect n2: it runs an older version" in said and "1 machine installs" in said, said)
-        save(site[3] / "app/a", "typo\n")
-        expect("reverted because it failed on n1" in site[1].etcfs("rollout", "--wait", "/app", status=1), "a revert")
-        old.wait_for("app/a", "1\n")
-        save(site[3] / "app/a", "2\n")
-        site[1].etcfs("rollout", "--wait", "/app")
-        expect(new.text("app/a") == old.text("app/a") == "2\n", "a good change reaches both")
-
-
-def the_old_service_holds_a_template_until_it_is_upgraded(site):
-    with named_machines(site, 2) as (new, old):
-        _install(old, site.programs)
-        new.sh("mkdir app; echo id >app/a; echo 1 >app/b; etcfs sync add /etc/app")
-        old.sync("add --yes /etc/app")
-        old.serve().settle()
-        new.serve().sync("template /etc/app/a")
-        edit(new, "/etc/app/a", "s/id/id {{etcfs shortname}}/")
-        new.wait_for("app/a", "id lb1\n")
-        rest, editor = "", r"""perl -e 'rename "a", "a~"; open NEW, ">a"; print NEW `cat a~`, "4\n"'"""
-        for number, script in enumerate(("echo 2 >>app/a", f"sed -i '$a3' {site[1] / 'app'}/a",
-                                         f"cd {site[1] / 'app'}; {editor}; rm a~"), 2):
-            new.sh(script)
-            new.wait_for("app/a", "id lb1\n" + (rest := f"{rest}{number}\n"))
-            new.sh(f"echo {number} >app/b")
-            old.wait_for("app/b", f"{number}\n")
-            old.wait_held("/etc/app/a", "etcfs-0.4-template")
-            old.sync("pull /etc/app/a", status=1)
-            expect(old.text("app/a") == "id\n", f"the old machine keeps its file after: {script}")
-        _install(old, BUILDDIR)
-        old.serve().wait_for("app/a", "id lb2\n" + rest)
-        old.wait_same()
+def a_plan_works_under_a_leader_of_either_release(site):
+    with site.machines(2) as machines:
+        _install(machines[1], site.programs)
+        machines[0].sh("mkdir app; echo 1 >app/a")
+        for machine in machines:
+            machine.sync("add --yes /etc/app --staged --check '! grep -r typo /etc/app'")
+            machine.serve().settle()
+        said = site[2].etcfs("rollout", "plan", "/app", "--stages", "1,all", "--bake", "0")
+        expect("warning" not in said and "2 machines install" in said, said)
+        for leader in site[2], site[1]:
+            site[1].etcfs("leader", "move", leader.name)
+            save(site[3] / "app/a", "typo\n")
+            expect("reverted because" in site[1].etcfs("rollout", "--wait", "/app", status=1), "a revert")
+            save(site[3] / "app/a", leader.name)
+            site[1].etcfs("rollout", "--wait", "/app")
+            expect(all(machine.text("app/a") == leader.name for machine in machines), "a good change reaches both")
 
 
 class _Mixed(Former):
@@ -178,5 +136,4 @@ class _Mixed(Former):
 
 
 if __name__ == "__main__":
-    run(lambda: _Mixed(former.THIRD), *cases_in(sys.modules[__name__]),
-        needs=["useradd", "strace", "git", "autoreconf"])
+    run(_Mixed, *cases_in(sys.modules[__name__]), needs=["useradd", "strace", "git", "autoreconf"])

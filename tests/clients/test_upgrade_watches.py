@@ -1,7 +1,6 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Watches that were set under a release still get events after the upgrade in place. The first release showed other
-inode numbers, and the kernel keeps them.
+"""Watches that were set under the previous release still get events after the upgrade in place.
 
 The daemon repeats every change if it cannot read the descriptors of some process, and would then pass in any case. So
 the script runs in a PID namespace, in which all processes are its own.
@@ -34,10 +33,10 @@ def _show_first_namespace(node):
     sh(f"mount --bind {links} /proc/{node.process.pid}/ns")
 
 
-def _upgrade(cluster, commit):
+def watches_outlast_the_upgrade(cluster):
     here, there = cluster[1], cluster[2]
     for node in cluster:
-        _install(node, former.programs(commit))
+        _install(node, former.programs())
     cluster.start()
     watched.prepare(there / "watched", len(watched.KINDS))
     os.mkdir(there / "quiet")
@@ -66,17 +65,10 @@ def _upgrade(cluster, commit):
         os.close(fd)
 
 
-def watches_outlast_the_upgrade(_):
-    for commit in former.COMMITS:
-        print(f"     from {commit}", flush=True)
-        with Cluster(2, starts=False) as cluster:
-            _upgrade(cluster, commit)
-
-
 def prepare():
-    former.build_all()
+    former.programs()
     hide_other_processes()
 
 
 if __name__ == "__main__":
-    run(Cluster(0), watches_outlast_the_upgrade, needs=["unshare"], prepare=prepare)
+    run(lambda: Cluster(2, starts=False), watches_outlast_the_upgrade, needs=["unshare"], prepare=prepare)

@@ -10,13 +10,12 @@ import re
 import time
 
 import who_attempts
-from lib import former
 from lib.cluster import STEADY_ELECTION_TIMEOUT
 from lib.etcd.wire import SRCDIR, Wire
-from lib.harness import BUILDDIR, expect, sh, until
+from lib.harness import BUILDDIR, expect, sh
 from lib.runner import Group, run_groups
 from who_attempts import CONNECT
-from who_site import DAEMON, PASSWORD, SECONDS, SECRET, USER, Caller, Site, enter_own_network
+from who_site import DAEMON, PASSWORD, SECRET, USER, Caller, Site, enter_own_network
 from who_transports import NOT_SERVED, Gateway
 
 REFUSALS = re.compile("permission denied|user name is empty|user name not found|"
@@ -181,10 +180,10 @@ class Trial:
 
 # ---- how the cluster came to be ----
 
-def _begin(site, *nodes, programs=BUILDDIR):
-    site.make_certificates(programs)
+def _begin(site, *nodes):
+    site.make_certificates()
     for node in site:
-        site.run_program(node, programs)
+        site.run_program(node)
     site.start_nodes(*nodes)
     site.make_files()
 
@@ -197,26 +196,6 @@ def new(site):
 
 def half_started(site):
     _begin(site, site[1], site[2])
-
-
-def upgraded(site):
-    """The certificates are those of the former release, too."""
-    programs = former.programs(former.SECOND)
-    site.make_certificates(programs)
-    options = {node: dict(node.options) for node in site}
-    for node in site:
-        site.run_program(node, programs)
-        node.options.update(client_cert_admin_cn=None, listen_metrics_urls=None, listen_observer_urls=None)
-    site.start_nodes(*site)
-    until(lambda: site[1].status()["cluster_version"] == former.KNOWS[former.SECOND], SECONDS, "the version has risen")
-    site.make_files()
-    site.hang_up()
-    for node in site:
-        node.stop()
-        node.options = options[node]
-        site.run_program(node, BUILDDIR)
-        site.start_nodes(node)
-    until(lambda: site[1].status()["cluster_version"] > former.KNOWS[former.SECOND], SECONDS, "the version has risen")
 
 
 def restored(site):

@@ -87,14 +87,13 @@ class Site(Cluster):
 
     # ---- certificates and options ----
 
-    def make_certificates(self, programs=BUILDDIR):
-        """`programs` makes all that the released versions can make."""
+    def make_certificates(self):
         made = self.made = self.folder / "ca"
-        sh(f"'{programs}/etcfs' cert init --dir {made}")
+        sh(f"'{BUILDDIR}/etcfs' cert init --dir {made}")
         for number in range(1, 5):
-            sh(f"'{programs}/etcfs' cert node --dir {made} n{number} 127.0.1.{number} {HERE if number == 1 else ''}")
+            sh(f"'{BUILDDIR}/etcfs' cert node --dir {made} n{number} 127.0.1.{number} {HERE if number == 1 else ''}")
         for name in ("alice", "named", "app", "root"):
-            sh(f"'{programs}/etcfs' cert user --dir {made} {name}")
+            sh(f"'{BUILDDIR}/etcfs' cert user --dir {made} {name}")
         for flags in ("--admin", ""):  # a renewal keeps it
             sh(f"'{BUILDDIR}/etcfs' cert user --dir {made} {flags} admin")
         new = "openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
@@ -123,10 +122,10 @@ class Site(Cluster):
             advertise_client_urls=node.client_url, client_cert_admin_cn="somebody,named",
             listen_metrics_urls=f"http://0.0.0.0:{node.metrics_port}")
 
-    def run_program(self, node, programs):
+    def run_program(self, node):
         """A copy, because the build directory may be closed to the user that runs n2."""
         node.program = node.folder / "etcfsd"
-        sh(f"cp --remove-destination '{programs}/etcfsd' '{node.program}'")
+        sh(f"cp --remove-destination '{BUILDDIR}/etcfsd' '{node.program}'")
 
     def start_nodes(self, *nodes):
         for node in nodes:

@@ -12,7 +12,7 @@ from lib.harness import BUILDDIR
 OWN_INCLUDE = '^#include "'
 
 
-def changed_files(source=former.SOURCE, release=former.COMMITS[former.NEWEST]):
+def changed_files(source=former.SOURCE, release=former.NEWEST):
     """The paths from the top of the tree, or None without the git history. Uncommitted and untracked files count. A
     file that has only moved does not."""
     def git(*words):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds the programs of an earlier version from the git history, once for each build directory."""
+"""Builds the programs of an earlier release from the git history, once for each build directory."""
 
 import fcntl
 import os
@@ -12,20 +12,8 @@ from pathlib import Path
 
 from lib.harness import BUILDDIR, Failure, Skip
 
-FIRST = "a43422e"  # 0.1.0: the last commit without a cluster version.
-SECOND = "60e5817"  # 0.2.0
-THIRD = "a10bec3a"  # 0.3.0
-FOURTH = "b7734bbb"  # 0.4.0
-FIFTH = "76505e7d"  # 0.5.0
-SIXTH = "077e243f"  # 0.6.0
-SEVENTH = "084e630d"  # 0.7.0
-NEWEST = SEVENTH  # CI upgrades from this release, and lib/changes.py compares the sources with it.
-# The newest cluster version of each release.
-KNOWS = {FIRST: 5, SECOND: 9, THIRD: 11, FOURTH: 11, FIFTH: 11, SIXTH: 11, SEVENTH: 11}
-COMMITS = {FIRST: "a43422ed0744188861b107369ef8053dec3d7fd5", SECOND: "60e581707db670bd492aa4792feb5dd1357d32ba",
-           THIRD: "a10bec3a471e25bfc89b28781762ab1672188549", FOURTH: "b7734bbb55bea89d8877442ee414963b5d4c569a",
-           FIFTH: "76505e7dc008241b6d2052c3d166c633db6c64ef", SIXTH: "077e243fcc914af894416f0b65af5eba77aea2f4",
-           SEVENTH: "084e630dd0d8b43d6408eee2a58df4bbeea1a809"}
+# 0.8.0. The tests upgrade from this release, and lib/changes.py compares the sources with it.
+NEWEST = "c265d8776fd1b3c39f39c4f9b86e729c5d22ffce"
 SOURCE = Path(__file__).resolve().parents[2]
 GIT = ["git", "-c", "safe.directory=*", "-C", str(SOURCE)]  # The clone may belong to another user.
 PROGRAMS = ("etcfsd", "etcfs")
@@ -36,10 +24,10 @@ BUILD = ["mkdir -p build-aux build", "autoreconf --install",
          f"cd build && make --no-print-directory -j{os.cpu_count()} -f programs.mk programs"]
 
 
-def programs(commit=FIRST):
+def programs(commit=NEWEST):
     """The folder with the programs of a release. Skips the case if the history is not available."""
-    folder = BUILDDIR / f"former-{commit}"
-    with open(BUILDDIR / f"former-{commit}.lock", "w", encoding="ascii") as lock:
+    folder = BUILDDIR / f"former-{commit[:8]}"
+    with open(BUILDDIR / f"former-{commit[:8]}.lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not all((folder / name).exists() for name in PROGRAMS):
             _build(commit, folder)
@@ -56,20 +44,14 @@ def outdated(program):
     return binary
 
 
-def build_all():
-    """For `prepare` of the runner, so that the builds do not count for the script's time."""
-    for commit in COMMITS:
-        programs(commit)
-
-
 def _build(commit, folder):
-    find = [*GIT, "cat-file", "-e", f"{COMMITS[commit]}^{{commit}}"]
+    find = [*GIT, "cat-file", "-e", f"{commit}^{{commit}}"]
     if subprocess.run(find, check=False, stderr=subprocess.DEVNULL).returncode:
         raise Skip(f"{SOURCE} has no commit {commit}. In a shallow clone, run: git fetch --unshallow. A tarball has no "
                    "history.")
     began = time.monotonic()
     with tempfile.TemporaryDirectory(prefix="former.", dir=BUILDDIR) as source:
-        archive = subprocess.Popen([*GIT, "archive", COMMITS[commit]], stdout=subprocess.PIPE)
+        archive = subprocess.Popen([*GIT, "archive", commit], stdout=subprocess.PIPE)
         subprocess.run(["tar", "x", "-C", source], stdin=archive.stdout, check=True)
         Path(source, "build").mkdir()
         Path(source, "build/programs.mk").write_text(RULE, encoding="ascii")

@@ -141,7 +141,6 @@ MOUNT_TESTS_EXHAUSTIVE = \
 # Tests that take minutes, search at random, or build a former release.
 MOUNT_TESTS_LONG = \
 	tests/mount/commands/test_log_edits_long.py tests/mount/commands/test_undo_histories_long.sh \
-	tests/mount/commands/test_own_mount_long.py \
 	tests/mount/events/test_events_kept_long.py \
 	tests/mount/events/test_events_many.py \
 	tests/mount/events/test_events_stress.py \
@@ -155,9 +154,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/files/test_idle_long.py \
 	tests/mount/files/test_many_names_long.py \
 	tests/mount/files/test_memory_long.py \
-	tests/mount/files/test_owners_convert_long.py \
 	tests/mount/files/test_owners_long.py \
-	tests/mount/files/test_reads_upgrade_long.py \
 	tests/mount/failures/test_netns_long.py \
 	tests/mount/failures/test_pause_long.py \
 	tests/mount/failures/test_reads_long.py \
@@ -169,9 +166,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/members/test_recover_long.py \
 	tests/mount/observers/test_census_long.py \
 	tests/mount/observers/test_growth.py \
-	tests/mount/observers/test_published_crl_long.py \
 	tests/mount/observers/test_life_cycle.py \
-	tests/mount/observers/test_voters_long.py \
 	tests/mount/files/test_patroni.py \
 	tests/mount/files/test_software.py \
 	tests/mount/files/test_tree.py \

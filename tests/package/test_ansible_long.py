@@ -9,17 +9,16 @@ import shutil
 import subprocess
 
 from containers import TOOLS, Site, need_control_groups
-from lib import former
 from lib.harness import expect, load, save, scaled, sh, until
 from lib.runner import Group, after, run_groups
 from manual import TOP
 from recipes import wait_for
-from test_packages_long import PATIENCE, READY_SECONDS, built, repack, runs_the_installed_program
+from test_packages_long import (PATIENCE, READY_SECONDS, built, outdated_package, repack, runs_the_installed_program,
+                                wait_healthy)
 
 EXAMPLE = TOP / "packaging/ansible"
 PLAY_SECONDS = 600
 SERVER = "/etc/nginx/conf.d/site.conf"
-POISON = "GLIBC_TUNABLES=glibc.malloc.perturb=165:glibc.malloc.tcache_count=0"  # freed memory is overwritten
 CONFIG = """[defaults]
 local_tmp = {folder}/tmp
 log_path = {folder}/log
@@ -271,35 +270,19 @@ def a_rebuilt_first_member_creates_no_second_cluster(site):
     wait_voters(site)
 
 
-def make_crash_at_reload(site, machine):
-    """The daemon will wait for its helper after its API has stopped, and is asked about a rollout meanwhile. Returns
-    the programs that make it so."""
-    machine.run(f"systemctl set-environment {POISON} && systemctl stop etcfsd && systemctl start etcfsd")
-    watcher = machine.start("exec inotifywait --monitor /etc.d/nginx", site.folder / "watch")
-    until(lambda: "established" in load(site.folder / "watch"), READY_SECONDS, "the directory is watched")
-    helpers = until(lambda: machine.run("grep -lsx etcfs-replay /proc/[0-9]*/comm | cut -d/ -f3", None), READY_SECONDS,
-                    "the helper runs")
-    machine.run(f"kill -STOP {' '.join(helpers.split())}")
-    site[1].run("echo >/etc.d/nginx/event")
-    return watcher, site[1].start("while sleep 0.5; do etcfs rollout --timeout 1s /nginx; done", site.folder / "asked")
-
-
-def an_upgrade_recovers_if_the_old_daemon_crashes(site):
-    site.observers, site.package = True, repack(site.original, site.folder, "0.4.0",
-                                                (former.programs(former.FOURTH) / "etcfsd").read_bytes())
-    site.play("-e etcfs_preset= -e etcfs_owners=")  # That daemon rejects the settings that these would write.
-    programs = make_crash_at_reload(site, site[4])
-    site.package = repack(site.original, site.folder, "2.0")
-    said = site.play("--verbose --limit n4 -e etcfs_preset=")
-    for program in programs:
-        program.kill()
-    expect("stale_mount_removed" in site[4].run("journalctl -u etcfsd"), "the old daemon has crashed")
-    expect("etcfsd exited during the reload" in said and "the new etcfsd is running" in said, f"the package:\n{said}")
-    expect(re.findall(r"The upgrade of (n\d) did not keep the mount", said) == ["n4"], f"the role:\n{said}")
-    expect(runs_the_installed_program(site[4]), "the new daemon runs")
-    serve(site[1], "later")
-    wait_served(site.machines, "later")
-    expect("later" in site[4].run("cat /etc.d/nginx/conf.d/site.conf"), "the mount is back")
+def a_release_that_is_too_old_is_left_alone(site):
+    site.play()
+    outdated = outdated_package(site.original, site.folder)
+    for machine in site.machines[:3]:
+        shutil.copy(outdated, machine / "root/etcfs.deb")
+        machine.run("dpkg --install /root/etcfs.deb && systemctl stop etcfsd")
+    for machine in site.machines[:3]:
+        machine.run("systemctl start --no-block etcfsd")
+    for machine in site.machines[:3]:
+        wait_healthy(machine)
+    expect("runs etcfs 0.7.0" in (said := site.play(succeeds=False)) and "stop etcfsd on all" in said, said)
+    for machine in site.machines[:3]:
+        expect(machine.run("dpkg-query --show etcfs").split()[1] == "0.7.0", f"{machine.name} is unchanged")
 
 
 if __name__ == "__main__":
@@ -309,6 +292,6 @@ if __name__ == "__main__":
                      a_service_reads_its_private_file_although_its_ids_differ, a_bad_package_reaches_only_one_node,
                      an_upgrade_keeps_the_mounts_despite_a_held_file, no_node_is_upgraded_while_a_voter_is_down,
                      a_rebuilt_member_rejoins_only_on_request, a_rebuilt_first_member_creates_no_second_cluster),
-               Group(Hosts, an_upgrade_recovers_if_the_old_daemon_crashes),
+               Group(Hosts, a_release_that_is_too_old_is_left_alone),
                needs=["ansible-playbook", "mmdebstrap", "ssh", "unshare"], prepare=need_control_groups,
                seconds=PATIENCE)

@@ -94,7 +94,6 @@ def upgrades_keep_the_stream_and_the_open_files(site):
     wait_for(site[2], "cat /etc.d/web/open", "kept")
     reader = site[2].start("exec 3</etc.d/web/open; touch /run/opened; read line; cat <&3", log)
     wait_for(site[2], "ls /run", "opened")
-    site[2].run("systemctl stop etcfs-sign-off")  # as on a machine that was booted with 0.3.0
     for machine in (site[1], site[2]):
         site.install(machine, package)
         expect(runs_the_installed_program(machine), f"the new program runs on {machine.name}")

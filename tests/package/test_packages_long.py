@@ -61,12 +61,13 @@ def repack(package, folder, version, program=None):
     return Path(f"{place}.deb")
 
 
-def former_package(folder, commit, version):
-    """A package with the programs, units and maintainer scripts of a release. The programs are built for /usr/local."""
+def former_package(folder, version):
+    """A package with the programs, units and maintainer scripts of the previous release. The programs are built for
+    /usr/local."""
     def git(words):
         return sh(f"git -c safe.directory='*' {words}", cwd=former.SOURCE)
 
-    programs, root = former.programs(commit), folder / "former"
+    commit, programs, root = former.NEWEST, former.programs(), folder / "former"
     sh(f"dpkg-deb --raw-extract {built('bookworm')} {root} && cd {root} && rm DEBIAN/md5sums && "
        f"cp {programs}/etcfsd usr/sbin && cp {programs}/etcfs usr/bin && rm lib/systemd/system/* && "
        f"sed -i 's/^Version: .*/Version: {version}/' DEBIAN/control")
@@ -81,6 +82,12 @@ def former_package(folder, commit, version):
     sh(f"dpkg-deb -Znone --build {root} {root}.deb")
     shutil.rmtree(root)
     return Path(f"{root}.deb")
+
+
+def outdated_package(package, folder):
+    """The same package, but its daemon claims a release that is too old for this one."""
+    sh(f"dpkg-deb --fsys-tarfile {package} | tar -xO ./usr/sbin/etcfsd >{folder}/etcfsd")
+    return repack(package, folder, "0.7.0", former.outdated(f"{folder}/etcfsd"))
 
 
 class Packages(Site):
@@ -206,6 +213,10 @@ def a_boot_does_not_wait_for_a_quorum(site):
     machine.stop("reboot")
     machine.boot("systemctl is-active multi-user.target")
     expect(machine.run("systemctl is-active etcfsd", None) == "activating\n", "in the default mode, the daemon waits")
+    machine.run("systemctl enable etcfs-reload@absent && systemctl start --no-block etcfs-reload@absent")
+    expect("still starting" in site.install(machine, repack(site.package, site.folder, "1.1")),
+           "an upgrade does not wait for the quorum either")
+    machine.run("systemctl disable --now etcfs-reload@absent")
     for other in (first, last):
         other.run("systemctl start --no-block etcfsd")
     for each in site.machines:

@@ -10,7 +10,6 @@ from functools import partial
 from pathlib import Path
 
 import test_packages_long as packages
-from lib import former
 from lib.harness import Skip, expect, load, scaled, sh, until
 from lib.runner import Group, after, run_groups
 from manual import Page
@@ -177,7 +176,7 @@ def an_rpm_upgrade_keeps_the_mount_and_restarts_sync(site):
     other_rpm(site, machine, "90")
     with keeping_the_mount(site, machine):
         expect("etcfs:" not in (said := rpm(machine, "--upgrade other.rpm")), said)
-    expect(machine.run(show) not in (before, "MainPID=0\n"), "the new sync service is running")
+    until(lambda: machine.run(show) not in (before, "MainPID=0\n"), READY_SECONDS, "the new sync service is running")
 
 
 @after(the_rpm_starts_nothing)
@@ -190,16 +189,6 @@ def an_older_or_broken_rpm_does_not_replace_the_daemon(site):
             said = rpm(machine, "--upgrade --oldpackage other.rpm")
             expect("keeps running" in said and reason in said and "(deleted)" in machine.run(EXE), said)
         rpm(machine, "--upgrade --oldpackage etcfs-*.rpm")
-
-
-@after(the_rpm_starts_nothing)
-def an_rpm_downgrade_disables_newer_settings(site):
-    machine = site[1]
-    machine.run("echo 'reads = available' >>/etc/etcfsd.conf")
-    other_rpm(site, machine, "0.5.0", "#!/bin/sh\necho etcfsd 0.5.0\n")
-    expect("reads = available" in (said := rpm(machine, "--upgrade --oldpackage other.rpm")), said)
-    machine.run("grep -x '# reads = available' /etc/etcfsd.conf")
-    rpm(machine, "--upgrade etcfs-*.rpm")
 
 
 @after(an_rpm_upgrade_keeps_the_mount_and_restarts_sync)
@@ -239,8 +228,8 @@ def the_native_package_upgrades_to_the_portable_one(site):
     upgrade_to_portable(site, site[1], site.package)
 
 
-def version_0_3_0_upgrades_to_the_portable_package(site):
-    upgrade_to_portable(site, site[2], packages.former_package(site.folder, former.THIRD, "0.3.0~deb12"))
+def the_previous_release_upgrades_to_the_portable_package(site):
+    upgrade_to_portable(site, site[2], packages.former_package(site.folder, "0.8.0~deb12"))
 
 
 def the_tarball_installs_and_upgrades(site):
@@ -260,7 +249,7 @@ if __name__ == "__main__":
            a_lock_survives_a_reload, the_cluster_survives_a_crash_of_each_node,
            an_ordinary_user_mounts_with_the_systems_fusermount, a_purge_leaves_only_data)
     others = (the_rpm_starts_nothing, an_rpm_upgrade_keeps_the_mount_and_restarts_sync,
-              an_older_or_broken_rpm_does_not_replace_the_daemon, an_rpm_downgrade_disables_newer_settings,
+              an_older_or_broken_rpm_does_not_replace_the_daemon,
               erasing_the_rpm_keeps_the_data, the_tarball_installs_and_upgrades)
     run_groups(
         Group(tempfile.TemporaryDirectory, every_file_has_a_checksum, every_artifact_has_the_same_programs_and_notices,
@@ -269,5 +258,5 @@ if __name__ == "__main__":
         *(Group(partial(Portable, suite), *deb, label=f"deb-{suite}") for suite in packages.SUITES),
         *(Group(partial(Portable, system, 2), *others, label=f"rpm-{system}") for system in (OLDEST, "bookworm")),
         Group(native, the_native_package_upgrades_to_the_portable_one,
-              version_0_3_0_upgrades_to_the_portable_package, label="native"),
+              the_previous_release_upgrades_to_the_portable_package, label="native"),
         seconds=PATIENCE, needs=["mmdebstrap", "ip", "nsenter", "unshare", "dpkg-deb", "rpmbuild"], prepare=prepare)

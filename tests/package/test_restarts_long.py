@@ -5,11 +5,10 @@
 from functools import partial
 
 from containers import need_control_groups
-from lib import former
-from lib.harness import expect, save
+from lib.harness import expect, save, until
 from lib.runner import Group, after, run_groups
 from recipes import wait_for
-from test_packages_long import PATIENCE, Packages, former_package, wait_healthy
+from test_packages_long import PATIENCE, READY_SECONDS, Packages, wait_healthy
 
 APP = """[Service]
 User=daemon
@@ -18,6 +17,14 @@ ExecStart=/bin/sh -c 'echo start >>/var/tmp/%N; sleep infinity & wait'
 Restart=on-failure
 [Install]
 WantedBy=multi-user.target
+"""
+DROP_IN_OF_0_7_0 = """# To undo this, run: etcfs service remove app
+[Unit]
+Wants=etcfsd.service
+After=etcfsd.service
+
+[Service]
+ExecStartPre=-+/usr/bin/etcfs service starting app
 """
 # The loader of each process in the unit then writes a file, whose owner shows who has obeyed the environment.
 TRACED = r"printf 'LD_DEBUG=libs\nLD_DEBUG_OUTPUT=/var/tmp/trace\n' >/etc.d/app/env"
@@ -37,7 +44,6 @@ def an_upgrade_takes_our_command_out_of_the_unit(site):
     machine = site[1]
     site.install(machine, site.package)
     machine.run(f"cd /root && etcfs setup --preset files n1={machine.address}")
-    site.install(machine, former_package(site.folder, former.SEVENTH, "0.7.0~a"))
     for name in "app", "plain":
         save(machine / f"etc/systemd/system/{name}.service", APP)
     machine.run("systemctl enable --now etcfsd")
@@ -46,12 +52,14 @@ def an_upgrade_takes_our_command_out_of_the_unit(site):
                 "systemctl start etcfs-reload@plain")
     wait_for(machine, "wc -l </var/tmp/plain", "2")
     _expect_starts(machine, 2, "etcfs service add app --restart")
-    expect("service starting" in machine.run("systemctl show -P ExecStartPre app"), "0.7.0 runs in the unit")
+    save(machine / "etc/systemd/system/app.service.d/etcfs-service-app.conf", DROP_IN_OF_0_7_0)
+    expect("service starting" in machine.run("systemctl daemon-reload && systemctl show -P ExecStartPre app"),
+           "etcfs runs in the unit")
     before = {name: machine.run(WATCHER.format(name)) for name in ("app", "plain")}
 
     site.install(machine, site.package)
     expect("etcfs" not in machine.run("systemctl show app | grep ^Exec"), "no command of ours runs in the unit")
-    expect(machine.run(WATCHER.format("app")) != before["app"], "the watcher was restarted")
+    until(lambda: machine.run(WATCHER.format("app")) != before["app"], READY_SECONDS, "the watcher was restarted")
     expect(machine.run(WATCHER.format("plain")) == before["plain"], "but not one that would restart its service")
     _expect_starts(machine, 0)
     expect("already" in machine.run("etcfs service add app --restart"), "the drop-in is that of this release")

@@ -10,7 +10,6 @@ from functools import partial
 from pathlib import Path
 
 from containers import group_root, need_control_groups
-from lib import former
 from lib.harness import Skip, expect, load, save, scaled, sh, spawn, until
 from lib.runner import Group, run_groups
 from recipes import wait_for
@@ -33,9 +32,7 @@ class Supervised(Packages):
     def __enter__(self):
         super().__enter__()
         self.new = repack(self.package, self.folder, "1.0")
-        self.old = former_package(self.folder, former.FIFTH, "0.5.0")
-        (self.folder / "last").mkdir()
-        self.last = former_package(self.folder / "last", former.SEVENTH, "0.7.0")
+        self.last = former_package(self.folder, "0.8.0")
         return self
 
     def start(self, package):
@@ -245,17 +242,6 @@ def a_service_that_starts_before_the_daemon_finds_the_copy(site):
     machine.run("! mountpoint /etc.d")
 
 
-def an_upgrade_keeps_the_mount_and_gains_the_protection(site):
-    machine = site.start(site.old)
-    with _mount_kept(machine):
-        said = site.install(machine, site.new)
-        expect("failed" not in said and _is_supervised(machine), f"a supervisor runs:\n{said}")
-        with _daemon_replaced(machine):
-            machine.run(f"kill -KILL {DAEMON}")
-        machine.run("systemctl reload etcfsd && systemctl restart etcfsd")
-    _expect_stopped(machine)
-
-
 def the_last_release_is_upgraded_and_downgraded_with_its_supervisor(site):
     machine = site.start(site.last)
     for package, command in (site.new, "true"), (site.last, "systemctl reload etcfsd"), (site.new, "true"):
@@ -280,61 +266,17 @@ def an_upgrade_that_crashes_returns_to_the_running_release(site):
 
 
 def a_failed_upgrade_falls_back_and_says_so(site):
-    machine = site.start(site.old)
+    machine = site.start(site.last)
     sh(f"dpkg-deb --extract {site.new} {machine / 'opt/new'}")
     failing = ('#!/bin/bash\ncase "$*" in *--check | *--reload) ;; *) echo nonsense >>/etc/etcfsd.conf ;; esac\n'
                'exec -a "$0" /opt/new/usr/sbin/etcfsd "$@"\n')
     with _mount_kept(machine):
-        said = site.install(machine, repack(site.package, site.folder, "0.9", failing))
+        said = site.install(machine, repack(site.package, site.folder, "0.99", failing))
         expect("keeps running" in said and _is_supervised(machine), f"the old daemon runs under a supervisor:\n{said}")
         save(machine / "etc/etcfsd.conf", CONFIG)
         site.install(machine, site.new)
         with _daemon_replaced(machine):
             machine.run(f"kill -KILL {DAEMON}")
-
-
-def _upgraded(site):
-    """An older release can take over only a mount that an older release has made (decision 0022)."""
-    machine = site.start(site.old)
-    site.install(machine, site.new)
-    return machine
-
-
-def a_downgrade_keeps_the_mount(site):
-    machine = _upgraded(site)
-    with _mount_kept(machine):
-        site.install(machine, site.old)
-        expect("0.5.0" in machine.run(f"systemctl reload etcfsd && /proc/{DAEMON}/exe --version"), "0.5.0 runs")
-        machine.run("systemctl restart etcfsd")
-        expect(not _is_supervised(machine), "the restart has ended the supervisor")
-        sh(f"cp {site.new} {machine / 'root/new.deb'}")
-        machine.run("dpkg --unpack /root/new.deb && systemctl daemon-reload && systemctl restart etcfsd")
-        expect(_is_supervised(machine) and _crashes(machine) == 0, "a restart upgrades it again, and nothing crashed")
-
-
-def a_downgrade_disables_the_settings_that_the_older_daemon_rejects(site):
-    settings = ("reads = available", "allow-exposed-keys: /service")
-    for command in ("reload", "restart"):
-        machine = _upgraded(site)
-        save(machine / "etc/etcfsd.conf", CONFIG + "".join(f"{line}\n" for line in settings))
-        expect("etcfs:" not in (said := site.install(machine, site.new)), f"an upgrade keeps them:\n{said}")
-        with _mount_kept(machine):
-            said = site.install(machine, site.old)
-            expect("0.5.0" in machine.run(f"systemctl {command} etcfsd && /proc/{DAEMON}/exe --version"), "0.5.0 runs")
-            expect(all(line in said for line in settings), f"the package names the lines:\n{said}")
-        expect(load(machine / "etc/etcfsd.conf").startswith(CONFIG), "the other lines are unchanged")
-        _expect_stopped(machine)
-
-
-def an_old_unit_file_gets_no_supervisor(site):
-    machine = site.start(site.old)
-    machine.run("cp /lib/systemd/system/etcfsd.service /run/systemd/system/")
-    with _mount_kept(machine):
-        site.install(machine, site.new)
-        expect(not _is_supervised(machine), "the daemon is the main process after a reload")
-        machine.run("systemctl restart etcfsd")
-        expect(not _is_supervised(machine), "the daemon is the main process after a restart")
-    machine.run("rm /run/systemd/system/etcfsd.service")
 
 
 if __name__ == "__main__":
@@ -343,10 +285,8 @@ if __name__ == "__main__":
                      a_stop_finds_a_daemon_that_has_lost_its_supervisor, a_starved_or_paused_daemon_is_kept,
                      a_service_that_starts_before_the_daemon_finds_the_copy,
                      a_kill_of_the_whole_unit_is_reported, the_mount_survives_an_out_of_memory_kill,
-                     a_shutdown_stops_the_daemon_in_order, an_upgrade_keeps_the_mount_and_gains_the_protection,
-                     a_failed_upgrade_falls_back_and_says_so, a_downgrade_keeps_the_mount,
-                     a_downgrade_disables_the_settings_that_the_older_daemon_rejects,
+                     a_shutdown_stops_the_daemon_in_order, a_failed_upgrade_falls_back_and_says_so,
                      the_last_release_is_upgraded_and_downgraded_with_its_supervisor,
-                     an_upgrade_that_crashes_returns_to_the_running_release, an_old_unit_file_gets_no_supervisor),
+                     an_upgrade_that_crashes_returns_to_the_running_release),
                seconds=PATIENCE, needs=["mmdebstrap", "ip", "nsenter", "unshare", "dpkg-deb"],
                prepare=need_control_groups)

@@ -53,7 +53,6 @@ SYNC_TESTS_LONG = \
 	tests/sync/test_fleet_long.py \
 	tests/sync/test_full_disk_long.py \
 	tests/sync/test_notify_long.py \
-	tests/sync/test_outside_long.py \
 	tests/sync/test_random_long.sh \
 	tests/sync/test_templates_long.py
 TESTS += $(SYNC_TESTS)

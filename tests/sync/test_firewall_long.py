@@ -5,7 +5,6 @@ namespace with real nftables."""
 
 import contextlib
 
-from lib import former
 from lib.harness import expect, save, sh, until
 from lib.runner import run
 from lib.synced import Site
@@ -97,19 +96,13 @@ def a_correct_firewall_passes(site):
         _expect_published(site, a)
 
 
-def an_old_or_stopped_member_does_not_fail_a_good_change(site):
-    site[2].stop()
-    site[2].program = former.programs(former.THIRD) / "etcfsd"
-    site[2].start().wait_ready()
+def a_stopped_member_does_not_fail_a_good_change(site):
     site[3].stop()
     with site.guarded(1) as (a,):
-        lost = site[1].logged("peer_connected")
         _expect_published(site, a)
-        expect(site[1].logged("peer_connected") == lost, "the old member has kept its connection")
 
 
 if __name__ == "__main__":
     run(Firewalled(), the_first_stateful_ruleset_is_undone, an_edit_never_leaves_its_machine,
         a_save_on_the_mount_is_undone_on_all, a_correct_firewall_passes,
-        an_old_or_stopped_member_does_not_fail_a_good_change, needs=["ip", "nft", "nsenter"], seconds=900,
-        prepare=lambda: former.programs(former.THIRD))
+        a_stopped_member_does_not_fail_a_good_change, needs=["ip", "nft", "nsenter"], seconds=900)

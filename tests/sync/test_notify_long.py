@@ -107,7 +107,7 @@ def the_survivor_of_a_pair_speaks_for_itself(_):
 
 def members_with_the_previous_release_are_reported(_):
     with Cluster(3, starts=False) as cluster, Notifiers("--json", "/app") as notifiers:
-        cluster[2].program = cluster[3].program = former.programs(former.FOURTH) / "etcfsd"
+        cluster[2].program = cluster[3].program = former.programs() / "etcfsd"
         cluster.start()
         _make_healthy(cluster)
         notifiers.start(cluster[1], cluster[2])
@@ -118,9 +118,9 @@ def members_with_the_previous_release_are_reported(_):
         expect(names == ["voter_down", "quorum_at_risk"], names)
 
 
-def an_upgrade_from_0_5_repeats_nothing_and_sends_no_greeting(_):
+def an_upgrade_repeats_nothing_and_sends_no_greeting(_):
     with Cluster(1) as cluster, Notifiers("/app") as notifiers:
-        notifiers.start(cluster[1], programs=former.programs(former.FIFTH)).next("no_backup")
+        notifiers.start(cluster[1], programs=former.programs()).next("no_backup")
         cluster[1].etcfs("put", "/app/first", "")
         notifiers.next("/app/first")
         notifiers.kill(cluster[1])
@@ -131,4 +131,4 @@ def an_upgrade_from_0_5_repeats_nothing_and_sends_no_greeting(_):
 
 if __name__ == "__main__":
     run_groups(Group(contextlib.nullcontext(), *cases_in(sys.modules[__name__])), needs=["curl", "unshare"],
-               prepare=lambda: [former.programs(release) for release in (former.FOURTH, former.FIFTH)], seconds=900)
+               prepare=former.programs, seconds=900)

@@ -1,7 +1,6 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""A synced file gets its owner from its key, and never from the local file that it replaces. The keys that release
-0.4.0 saved without an owner are in tests/clients/test_upgrade_sync_fourth.py."""
+"""A synced file gets its owner from its key, and never from the local file that it replaces."""
 
 import os
 import shlex

@@ -31,10 +31,10 @@ def events_work_with_the_previous_release(cluster):
     def install(folder):
         sh(f"cp {folder}/etcfsd {node.program}.new; mv {node.program}.new {node.program}")
 
-    node, previous = cluster[2], former.programs(former.FIFTH)
+    node, previous = cluster[2], former.programs()
     node.stop()
     node.program = node.folder / "etcfsd"
-    install(previous)  # It could not take over a mount that this release has made.
+    install(previous)
     node.start().wait_ready()
     install(BUILDDIR)
     restart(node)
@@ -46,14 +46,6 @@ def events_work_with_the_previous_release(cluster):
         restart(node)
     scene.expect_replaced()
     scene = Scene(cluster)
-    sh("touch d/file; set -C; : >d/empty; echo new >d/new", cwd=scene.there)
-    scene.expect("file ATTRIB", "d CLOSE_WRITE empty", "d CLOSE_WRITE new")
-    scene = Scene(cluster)
-    scene.together("rm -r d/sub; mkdir d/sub; echo new >d/sub/inner")
-    sh("exec 3>new; echo x >&3; mv new final; exec 3>&-", cwd=scene.there / "d")
-    scene.expect("sub CLOSE_WRITE inner", "d CLOSE_WRITE new", "d MOVED_TO final")  # 0.5.0 ignores only the flag.
-    expect(os.stat(scene.here / "d/sub").st_mode == os.stat(scene.there / "d/sub").st_mode, "the stamp is ignored")
-    scene = Scene(cluster)
     with scene.delayed():
         cluster[1].etcfs("rm", "-r", f"{scene.key}/d")
         expect(not os.path.exists(scene.here / "d"), "the directory is gone")
@@ -64,4 +56,4 @@ def events_work_with_the_previous_release(cluster):
 
 if __name__ == "__main__":
     run(SteadyCluster(2), a_full_queue_still_reports_a_replacement_as_a_rename, events_work_with_the_previous_release,
-        prepare=lambda: former.programs(former.FIFTH))
+        prepare=former.programs)

@@ -6,7 +6,6 @@ import contextlib
 import os
 import sys
 
-from lib import former
 from lib.cluster import expect_alike
 from lib.harness import expect, load, save, until
 from lib.metrics import Metrics
@@ -71,17 +70,5 @@ def a_killed_observer_has_either_profile(_):
         _grow(site)
 
 
-def nodes_of_the_third_release_transfer_everything(_):
-    with ObservedCluster(1) as site:
-        _fill(site)
-        old_relay, relay = site.add_relay("site", starts=False), site.add_relay("site")
-        old_observer = site.add_observer("web", [relay], starts=False)
-        for node in (old_relay, old_observer):
-            node.program = former.programs(former.THIRD) / "etcfsd"
-            node.ensure_running()
-        site.add_observer("web", [old_relay])
-        expect(min(_grow(site, old_relay, relay)) > OLD_BYTES, "both relays have sent all files")
-
-
 if __name__ == "__main__":
-    run(contextlib.nullcontext(), *cases_in(sys.modules[__name__]), prepare=lambda: former.programs(former.THIRD))
+    run(contextlib.nullcontext(), *cases_in(sys.modules[__name__]))

@@ -29,7 +29,7 @@ TWO_HOURS_MS = 2 * 3600 * 1000
 
 @contextlib.contextmanager
 def _site(count=1, old=(), **options):
-    """`old` are the numbers of the members that run release 0.3.0."""
+    """`old` are the numbers of the members that run the previous release."""
     with ObservedCluster(count, starts=False, **options) as site:
         for number in old:
             _make_old(site[number])
@@ -41,7 +41,7 @@ def _site(count=1, old=(), **options):
 
 
 def _make_old(node):
-    node.program = former.programs(former.THIRD) / "etcfsd"
+    node.program = former.programs() / "etcfsd"
     return node
 
 
@@ -226,23 +226,17 @@ def a_clone_on_another_machine_gets_its_own_id_while_the_original_is_offline(_):
         expect(_start_on(clone, 3, 3) == own, "it keeps that id")
 
 
-def the_third_release_works_alongside(_):
+def the_previous_release_works_alongside(_):
     with _site(3, old=[1]) as site:
         old_relay = _make_old(site.add_relay("web", [site[2]], starts=False)).ensure_running()
         temporary = [site.add_observer("web", [upstream], ephemeral=True) for upstream in (old_relay, site[1])]
-        old = _make_old(site.add_observer("web", [site[3]], starts=False)).ensure_running()
+        _make_old(site.add_observer("web", [site[3]], starts=False)).ensure_running()
         _wait_listed(site[1], "o2", "o3", "o4", "r1")
         for node in temporary:
             site.sign_off(node)
         for member in site:
             _wait_listed(member, "o4", "r1")
             rollout(member, f"{WAIT} /app")
-        old.stop()
-        clone = _make_old(_clone(site, old, site[3]))
-        for node in old, clone:
-            node.ensure_running()
-        expect("upgrade etcfs" in wait_finding(site[2], "observers_cloned", "web@"), "the remedy")
-        expect("cannot be told apart" in rollout(site[2], "--timeout 1s /app", 1), "no success")
 
 
 def observers_do_not_skip_the_changes_of_a_cluster_that_was_rolled_back(_):
@@ -325,4 +319,4 @@ def an_observer_with_a_full_disk_reports_and_does_not_refetch(_):
 
 
 if __name__ == "__main__":
-    run(contextlib.nullcontext(), *cases_in(sys.modules[__name__]), prepare=lambda: former.programs(former.THIRD))
+    run(contextlib.nullcontext(), *cases_in(sys.modules[__name__]), prepare=former.programs)
