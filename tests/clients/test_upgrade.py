@@ -27,6 +27,7 @@ PATIENCE = 60
 CHANGES = 100  # Changes that a watcher must get over a restart in place.
 MARK_EVERY = 1024  # Entries between two checksums that members compare.
 SAVE_SECONDS, PUT_SECONDS = 0.3, 0.2  # Pauses between the writes of one writer; each change is looked up in the end.
+IN_THE_WAY = 3  # The exit status of a daemon that a restart would not help.
 
 # The earlier program writes every kind of file and attribute.
 FILES = """
@@ -288,13 +289,21 @@ def the_former_command_line_goes_on_working(cluster):
     etcfs("del", "/by-hand")
 
 
-def the_former_program_can_return(cluster):
-    """This holds as long as the new release does not raise the cluster version."""
-    cluster.restart(cluster[3], cluster.programs)
-    expect_same_text(listing(cluster[1] / "set"), listing(cluster[3] / "set"), "the files after a downgrade")
+def the_former_program_returns_only_if_it_knows_the_version(cluster):
+    node = cluster[3]
+    was_raised = node.status()["cluster_version"] > cluster.version
+    node.stop()
+    cluster.give(node, cluster.programs)
+    if was_raised:
+        expect(node.start().process.wait(scaled(PATIENCE)) == IN_THE_WAY,
+               f"the daemon must end with status {IN_THE_WAY}, not {node.process.returncode}")
+        expect("a newer version of etcfsd wrote this data" in node.log_tail(), "the log gives the reason")
+        cluster.give(node, BUILDDIR)
+    node.start().wait_ready()
+    expect_same_text(listing(cluster[1] / "set"), listing(node / "set"), "the files afterwards")
 
 
 if __name__ == "__main__":
     run(lambda: Former(watch_progress_notify_interval=NOTICES), a_cluster_is_upgraded_node_by_node_under_load,
-        the_former_command_line_goes_on_working, the_former_program_can_return,
+        the_former_command_line_goes_on_working, the_former_program_returns_only_if_it_knows_the_version,
         needs=["setfacl", "setfattr", "git", "autoreconf"])

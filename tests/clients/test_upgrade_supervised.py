@@ -19,7 +19,12 @@ def _install(node, program):
 
 
 def _prepare(cluster):
-    """Returns the stopped node, the last release's daemon, and ours."""
+    """Returns the stopped node, the last release's daemon, and ours. The other members run the last release, which
+    keeps the cluster version low enough for a downgrade."""
+    if cluster[2].program != former.programs() / "etcfsd":
+        for each in cluster:
+            each.program = former.programs() / "etcfsd"
+        cluster.start()
     node = cluster[1]
     node.ensure_stopped()
     node.prefix = ["env", "ETCFSD_SUPERVISE=1", f"RUNTIME_DIRECTORY={node.folder}", f"FAULTY_CRASH={node.folder}",
@@ -78,6 +83,6 @@ def a_downgrade_keeps_a_mount_of_this_release(cluster):
 
 
 if __name__ == "__main__":
-    run(Cluster(1, starts=False, supervise=True), the_mount_outlasts_upgrades_downgrades_and_crashes,
+    run(Cluster(3, starts=False, supervise=True), the_mount_outlasts_upgrades_downgrades_and_crashes,
         a_reload_keeps_the_mount_of_a_node_with_former_options, a_downgrade_keeps_a_mount_of_this_release,
         needs=["git", "autoreconf"], prepare=former.programs)

@@ -45,6 +45,11 @@ class Supervised(Packages):
         wait_for(machine, "cat /var/lib/etcfs-copy/files/file", "text")
         return machine
 
+    def start_last(self):
+        """That release cannot read the data that this one has left, so it begins a new cluster."""
+        self[1].run("systemctl stop etcfsd; rm -rf /var/lib/etcfs", None)
+        return self.start(self.last)
+
 
 @contextlib.contextmanager
 def _running(machine, unit, command):
@@ -242,15 +247,14 @@ def a_service_that_starts_before_the_daemon_finds_the_copy(site):
     machine.run("! mountpoint /etc.d")
 
 
-def the_last_release_is_upgraded_and_downgraded_with_its_supervisor(site):
-    machine = site.start(site.last)
-    for package, command in (site.new, "true"), (site.last, "systemctl reload etcfsd"), (site.new, "true"):
-        with _mount_kept(machine):
-            site.install(machine, package)
-            machine.run(f"{command} && test /proc/{MAIN}/exe -ef /usr/sbin/etcfsd")
-            for event in f"kill -KILL {DAEMON}", "systemctl restart etcfsd":
-                with _daemon_replaced(machine):
-                    machine.run(event)
+def the_last_release_is_upgraded_with_its_supervisor(site):
+    machine = site.start_last()
+    with _mount_kept(machine):
+        site.install(machine, site.new)
+        machine.run(f"test /proc/{MAIN}/exe -ef /usr/sbin/etcfsd")
+        for event in f"kill -KILL {DAEMON}", "systemctl restart etcfsd":
+            with _daemon_replaced(machine):
+                machine.run(event)
     _expect_stopped(machine)
 
 
@@ -266,7 +270,7 @@ def an_upgrade_that_crashes_returns_to_the_running_release(site):
 
 
 def a_failed_upgrade_falls_back_and_says_so(site):
-    machine = site.start(site.last)
+    machine = site.start_last()
     sh(f"dpkg-deb --extract {site.new} {machine / 'opt/new'}")
     failing = ('#!/bin/bash\ncase "$*" in *--check | *--reload) ;; *) echo nonsense >>/etc/etcfsd.conf ;; esac\n'
                'exec -a "$0" /opt/new/usr/sbin/etcfsd "$@"\n')
@@ -286,7 +290,7 @@ if __name__ == "__main__":
                      a_service_that_starts_before_the_daemon_finds_the_copy,
                      a_kill_of_the_whole_unit_is_reported, the_mount_survives_an_out_of_memory_kill,
                      a_shutdown_stops_the_daemon_in_order, a_failed_upgrade_falls_back_and_says_so,
-                     the_last_release_is_upgraded_and_downgraded_with_its_supervisor,
+                     the_last_release_is_upgraded_with_its_supervisor,
                      an_upgrade_that_crashes_returns_to_the_running_release),
                seconds=PATIENCE, needs=["mmdebstrap", "ip", "nsenter", "unshare", "dpkg-deb"],
                prepare=need_control_groups)

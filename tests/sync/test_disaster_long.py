@@ -1,6 +1,6 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Restores in a fleet where some members, relays or observers still run the previous release."""
+"""Restores in a fleet where some relays and observers still run the previous release."""
 
 import contextlib
 import sys
@@ -18,7 +18,6 @@ def _old(node):
 
 def three_voters_are_restored_twice_in_a_fleet_of_two_releases(_):
     with fleet(3) as cluster:
-        _old(cluster[3])
         cluster.start()
         cluster.add_profile("web", "/ssh", "/etcfs-users")
         relay, old_relay = cluster.add_relay("web", [cluster[3]]), cluster.add_relay("web", [cluster[2]], starts=False)

@@ -9,7 +9,7 @@ from lib.cluster import SteadyCluster
 from lib.harness import BUILDDIR, expect, sh
 from lib.metrics import Metrics
 from lib.restarts import restart
-from lib.runner import run
+from lib.runner import Group, run_groups
 from test_events_kept import ALL_DELETED, Scene
 
 
@@ -32,10 +32,10 @@ def events_work_with_the_previous_release(cluster):
         sh(f"cp {folder}/etcfsd {node.program}.new; mv {node.program}.new {node.program}")
 
     node, previous = cluster[2], former.programs()
-    node.stop()
+    cluster[1].program = previous / "etcfsd"  # This keeps the cluster version low enough for a downgrade.
     node.program = node.folder / "etcfsd"
     install(previous)
-    node.start().wait_ready()
+    cluster.start()
     install(BUILDDIR)
     restart(node)
     scene = Scene(cluster)
@@ -55,5 +55,5 @@ def events_work_with_the_previous_release(cluster):
 
 
 if __name__ == "__main__":
-    run(SteadyCluster(2), a_full_queue_still_reports_a_replacement_as_a_rename, events_work_with_the_previous_release,
-        prepare=former.programs)
+    run_groups(Group(SteadyCluster(2), a_full_queue_still_reports_a_replacement_as_a_rename),
+               Group(SteadyCluster(2, starts=False), events_work_with_the_previous_release), prepare=former.programs)

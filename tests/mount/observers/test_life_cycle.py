@@ -28,11 +28,8 @@ TWO_HOURS_MS = 2 * 3600 * 1000
 
 
 @contextlib.contextmanager
-def _site(count=1, old=(), **options):
-    """`old` are the numbers of the members that run the previous release."""
+def _site(count=1, **options):
     with ObservedCluster(count, starts=False, **options) as site:
-        for number in old:
-            _make_old(site[number])
         site.start()
         (site[1] / "app").mkdir()
         save(site[1] / "app/main", "1")
@@ -226,8 +223,8 @@ def a_clone_on_another_machine_gets_its_own_id_while_the_original_is_offline(_):
         expect(_start_on(clone, 3, 3) == own, "it keeps that id")
 
 
-def the_previous_release_works_alongside(_):
-    with _site(3, old=[1]) as site:
+def observers_of_the_previous_release_work_alongside(_):
+    with _site(3) as site:
         old_relay = _make_old(site.add_relay("web", [site[2]], starts=False)).ensure_running()
         temporary = [site.add_observer("web", [upstream], ephemeral=True) for upstream in (old_relay, site[1])]
         _make_old(site.add_observer("web", [site[3]], starts=False)).ensure_running()

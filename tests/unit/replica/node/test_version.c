@@ -129,7 +129,7 @@ static void it_is_raised_when_the_last_member_is_updated(void **state)
 	assert_int_equal(cluster_get(cluster->nodes[2], "/a"), 1);
 }
 
-static void a_silent_member_does_not_hold_back_the_least_version(void **state)
+static void a_silent_member_holds_back_only_versions_above_the_least(void **state)
 {
 	struct cluster *cluster = *state;
 	begin(cluster, KV_CLUSTER_LINKS, KV_CLUSTER_LINKS, KV_CLUSTER_LINKS);
@@ -142,6 +142,11 @@ static void a_silent_member_does_not_hold_back_the_least_version(void **state)
 	cluster_start(cluster, 1);
 	wait_for_version(cluster->nodes[0], KV_CLUSTER_LEAST);
 	wait_for_version(cluster->nodes[1], KV_CLUSTER_LEAST);
+	wait_until_held_by(cluster->nodes[0], KV_CLUSTER_NEWEST > KV_CLUSTER_LEAST ? 4 : 0);
+	assert_int_equal(status_of(cluster->nodes[0]).cluster_version, KV_CLUSTER_LEAST);
+	cluster->knows[2] = 0;
+	cluster_start(cluster, 2);
+	wait_for_version(cluster->nodes[2], KV_CLUSTER_NEWEST);
 }
 
 static struct findings findings_at(struct replica *replica)
@@ -243,7 +248,7 @@ int main(void)
 	    TEST(a_majority_founds_a_cluster_with_the_newest_version),
 	    TEST(an_older_initial_member_that_comes_later_is_refused),
 	    TEST(it_is_raised_when_the_last_member_is_updated),
-	    TEST(a_silent_member_does_not_hold_back_the_least_version),
+	    TEST(a_silent_member_holds_back_only_versions_above_the_least),
 	    TEST(a_node_among_outdated_members_yields_and_says_why),
 	    TEST(an_outdated_member_survives_the_raise_by_the_others),
 	    TEST(an_older_program_is_refused_once_it_is_raised),
