@@ -15,8 +15,8 @@
 
 #define KEY_DIRECTORY_CA "etcfs-ca"
 #define KEY_DIRECTORY_NODE "etcfs-certificates"
-/* See base/tls/issue.h. A node adds published-crl.pem. */
-#define KEY_DIRECTORY_FILES "@(@(ca|node|user).@(crt|key)|?(published-)crl.pem|issued|.gitignore)?(.new)"
+/* See base/tls/issue.h. A node adds published-crl.pem and has-run. */
+#define KEY_DIRECTORY_FILES "@(@(ca|node|user).@(crt|key)|?(published-)crl.pem|issued|has-run|.gitignore)?(.new)"
 
 /* A CA has a subdirectory for each certificate, with a copy of its own. */
 static bool key_directory_owns(const char *directory, const char *name)
