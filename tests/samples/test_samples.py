@@ -120,8 +120,8 @@ def the_observer_shows_its_files_and_continues(sample):
                   files(observer.mount), "the files of the observer while no member runs")
     start(n1, n2)
     save(n1 / "app/later", "later\n")
-    _wait((observer / "app/later").exists, "a change arrives")
-    expect(files(observer / "app") == files(n1 / "app"), "the observer has the same files as a member")
+    _wait(lambda: (observer / "app/later").exists() and load(observer / "app/later") == "later\n", "a change arrives")
+    _expect_lines(files(n1 / "app"), files(observer / "app"), "the files of the observer")
 
 
 def the_ca_still_issues_and_revokes(sample):
