@@ -6,12 +6,12 @@
 
 #include "base/check.h"
 
-struct role_token role_raft = {ROLE_RAFT}, role_log = {ROLE_LOG}, role_apply = {ROLE_APPLY}, role_api = {ROLE_API},
-                  role_fuse = {ROLE_FUSE}, role_notify = {ROLE_NOTIFY}, role_main = {ROLE_MAIN};
+struct role_token role_apply = {ROLE_APPLY}, role_api = {ROLE_API}, role_fuse = {ROLE_FUSE},
+                  role_notify = {ROLE_NOTIFY}, role_main = {ROLE_MAIN};
 
 static const char *const role_names[] = {
-    [ROLE_NONE] = "none",   [ROLE_MAIN] = "main", [ROLE_RAFT] = "raft", [ROLE_LOG] = "log",
-    [ROLE_APPLY] = "apply", [ROLE_API] = "api",   [ROLE_FUSE] = "fuse", [ROLE_NOTIFY] = "notify",
+    [ROLE_NONE] = "none", [ROLE_MAIN] = "main", [ROLE_APPLY] = "apply",
+    [ROLE_API] = "api",   [ROLE_FUSE] = "fuse", [ROLE_NOTIFY] = "notify",
 };
 
 static _Thread_local enum role role_mine;

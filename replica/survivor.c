@@ -210,7 +210,7 @@ struct survivor {
 	enum err err;
 };
 
-static enum err survivor_apply(struct replica *replica, struct store *store, const char *checkpoint) ON_APPLY_THREAD
+static enum err survivor_apply(struct replica *replica, struct store *store, const char *checkpoint)
 {
 	AUTO_ARENA struct arena arena = {0};
 	TRY(store_snapshot_make(replica->store, checkpoint, &arena, &(struct store_snapshot){0}));
@@ -258,7 +258,7 @@ static enum err survivor_write_backup(const struct replica *replica, struct stor
 	return err == ERR_OK && fsync(fd) != 0 ? err_from_errno(errno) : err;
 }
 
-static enum err survivor_export(struct survivor *survivor) ON_APPLY_THREAD
+static enum err survivor_export(struct survivor *survivor)
 {
 	struct replica *replica = survivor->replica;
 	const struct store_options options = {.directory = arena_format(&survivor->arena, "%s/copy", survivor->work),
@@ -331,7 +331,7 @@ static enum err survivor_found(struct survivor *survivor)
 	return identity_save(survivor->work, &identity);
 }
 
-static enum err survivor_prepare(struct survivor *survivor) ON_APPLY_THREAD
+static enum err survivor_prepare(struct survivor *survivor)
 {
 	TRY(file_make_directory(survivor->work, 0700));
 	TRY(file_make_directory(survivor->old, 0700));
