@@ -133,7 +133,7 @@ libcontrol_a_SOURCES = \
 	api/control/observer_names.c \
 	api/control/socket.c
 nodist_libcontrol_a_SOURCES = $(CONTROL_PROTO)
-CONTROL_LIBS = libcontrol.a libapi-json.a libbase.a $(JANSSON_LIBS) $(PROTOBUF_C_LIBS)
+CONTROL_LIBS = libcontrol.a libapi-json.a libbase.a $(JANSSON_LIBS) $(OPENSSL_LIBS) $(PROTOBUF_C_LIBS)
 libapi_rollout_a_SOURCES = \
 	api/rollout/coordinator.c api/rollout/coordinator.h \
 	api/rollout/dial_back.c api/rollout/dial_back.h \

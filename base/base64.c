@@ -1,33 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/base64.h"
 
-static const char base64_alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+#include <limits.h>
+#include <openssl/evp.h>
+
+#include "base/check.h"
 
 size_t base64_text_size(size_t size)
 {
 	return (size + 2) / 3 * 4;
 }
 
-static void base64_write_group(uint32_t group, char *text)
-{
-	text[0] = base64_alphabet[group >> 18];
-	text[1] = base64_alphabet[group >> 12 & 63];
-	text[2] = base64_alphabet[group >> 6 & 63];
-	text[3] = base64_alphabet[group & 63];
-}
-
 void base64_write(struct bytes bytes, char *text)
 {
-	const uint8_t *data = bytes.data;
-	size_t left = bytes.size;
-	for (; left >= 3; left -= 3, data += 3, text += 4)
-		base64_write_group((uint32_t)data[0] << 16 | (uint32_t)data[1] << 8 | data[2], text);
-	if (left == 0)
-		return;
-	base64_write_group((uint32_t)data[0] << 16 | (left > 1 ? (uint32_t)data[1] << 8 : 0), text);
-	text[3] = '=';
-	if (left == 1)
-		text[2] = '=';
+	check(base64_text_size(bytes.size) <= INT_MAX);
+	EVP_EncodeBlock((uint8_t *)text, bytes.data, (int)bytes.size);
 }
 
 /* The value of each letter plus one, in both alphabets; 0 for other bytes. */

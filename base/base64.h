@@ -7,7 +7,7 @@
 
 /* The size of the text for `size` bytes, with padding, without a terminating zero. */
 size_t base64_text_size(size_t size);
-/* `text` has room for base64_text_size(). */
+/* `text` has room for base64_text_size() and a terminating zero. */
 void base64_write(struct bytes bytes, char *text);
 
 /* `data` has room for text.size / 4 * 3 + 2 bytes. Accepts both alphabets, with and without padding, and skips line

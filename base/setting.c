@@ -2,6 +2,7 @@
 #include "base/setting.h"
 
 #include <ctype.h>
+#include <iconv.h>
 #include <string.h>
 #include <strings.h>
 
@@ -159,50 +160,26 @@ struct setting_list setting_list(const char *text, struct arena *arena)
 
 /* ---- files ---- */
 
-/* Writes a character in UTF-8. Returns the number of bytes. */
-static size_t utf8_put(uint32_t character, uint8_t *to)
+/* iconv takes the byte order from the mark at the start of the text, and drops that mark. */
+static enum err utf16_decode(struct bytes text, struct arena *arena, struct bytes *ret_text)
 {
-	if (character < 0x80) {
-		to[0] = (uint8_t)character;
-		return 1;
-	}
-	size_t size = character < 0x800 ? 2 : character < 0x10000 ? 3 : 4;
-	for (size_t at = size - 1; at > 0; at--, character >>= 6)
-		to[at] = (uint8_t)(0x80 | (character & 0x3f));
-	to[0] = (uint8_t)(0xf00 >> size | character);
-	return size;
-}
-
-/* Source: RFC 2781, section 2.2. `high`: which of two bytes comes first, 0 or 1, is the high one. */
-static enum err utf16_decode(struct bytes text, size_t high, struct arena *arena, struct bytes *ret_text)
-{
-	uint8_t *to = arena_take(arena, text.size / 2 * 3 + 1);
-	size_t used = 0;
-	uint32_t first = 0; /* of a pair of surrogates */
-	for (size_t at = 0; at + 1 < text.size; at += 2) {
-		uint32_t unit = (uint32_t)text.data[at + high] << 8 | text.data[at + 1 - high];
-		bool is_second = unit >= 0xdc00 && unit < 0xe000;
-		if (is_second != (first != 0))
-			return ERR_INVALID;
-		if (unit >= 0xd800 && unit < 0xdc00) {
-			first = unit;
-			continue;
-		}
-		used += utf8_put(is_second ? 0x10000 + ((first & 0x3ff) << 10 | (unit & 0x3ff)) : unit, to + used);
-		first = 0;
-	}
-	if (first != 0 || text.size % 2 != 0)
+	size_t left = text.size, room = text.size / 2 * 3;
+	char *from = (char *)text.data, *start = arena_take(arena, room), *to = start;
+	iconv_t converter = iconv_open("UTF-8", "UTF-16");
+	if ((intptr_t)converter == -1)
 		return ERR_INVALID;
-	*ret_text = bytes_of(to, used);
+	bool is_whole = iconv(converter, &from, &left, &to, &room) != (size_t)-1;
+	iconv_close(converter);
+	if (!is_whole)
+		return ERR_INVALID;
+	*ret_text = bytes_of(start, (size_t)(to - start));
 	return ERR_OK;
 }
 
 enum err setting_decode(struct bytes content, struct arena *arena, struct bytes *ret_text)
 {
-	if (content.size >= 2 && memcmp(content.data, "\xff\xfe", 2) == 0)
-		return utf16_decode(bytes_from(content, 2), 1, arena, ret_text);
-	if (content.size >= 2 && memcmp(content.data, "\xfe\xff", 2) == 0)
-		return utf16_decode(bytes_from(content, 2), 0, arena, ret_text);
+	if (content.size >= 2 && (memcmp(content.data, "\xff\xfe", 2) == 0 || memcmp(content.data, "\xfe\xff", 2) == 0))
+		return utf16_decode(content, arena, ret_text);
 	*ret_text = content;
 	return ERR_OK;
 }

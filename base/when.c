@@ -2,6 +2,7 @@
 #include "base/when.h"
 
 #include <stdbool.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -11,21 +12,18 @@
 enum {
 	WHEN_REVISION_DIGITS_MAX = 18,
 	WHEN_FRACTION_DIGITS_MAX = 9,
+	WHEN_ZONE_S_MAX = 24 * 60 * 60 - 1,
 	WHEN_YEAR_MIN = 1970,
 	WHEN_YEAR_MAX = 2200,      /* the range of nanoseconds since 1970 ends in 2262 */
 	WHEN_SKEW_S_MAX = 10 * 60, /* a commit that is further ahead got its time from a wrong clock */
 };
 
-/* Reads exactly `count` digits, and moves *text after them. */
-static bool when_digits(const char **text, size_t count, int *ret_number)
+/* Reads a format of strptime(3), and moves *text after it. */
+static bool when_read(const char **text, const char *format, struct tm *tm)
 {
-	int number = 0;
-	if (strspn(*text, "0123456789") < count)
-		return false;
-	for (size_t i = 0; i < count; i++)
-		number = number * 10 + (*(*text)++ - '0');
-	*ret_number = number;
-	return true;
+	const char *rest = strptime(*text, format, tm);
+	*text = rest ?: *text;
+	return rest != NULL;
 }
 
 static bool when_sign(const char **text, char sign)
@@ -33,16 +31,6 @@ static bool when_sign(const char **text, char sign)
 	bool is = **text == sign;
 	*text += is;
 	return is;
-}
-
-static bool when_date(const char **text, struct tm *tm)
-{
-	bool read = when_digits(text, 4, &tm->tm_year) && when_sign(text, '-') && when_digits(text, 2, &tm->tm_mon) &&
-	            when_sign(text, '-') && when_digits(text, 2, &tm->tm_mday);
-	bool good = read && tm->tm_year >= WHEN_YEAR_MIN && tm->tm_year <= WHEN_YEAR_MAX && tm->tm_mon >= 1;
-	tm->tm_year -= 1900;
-	tm->tm_mon -= 1;
-	return good;
 }
 
 static bool when_fraction(const char **text, int64_t *ret_ns)
@@ -61,26 +49,9 @@ static bool when_fraction(const char **text, int64_t *ret_ns)
 
 static bool when_clock(const char **text, struct tm *tm, int64_t *ret_ns)
 {
-	if (!when_digits(text, 2, &tm->tm_hour) || !when_sign(text, ':') || !when_digits(text, 2, &tm->tm_min))
+	if (!when_read(text, "%H:%M", tm))
 		return false;
-	if (!when_sign(text, ':'))
-		return true;
-	return when_digits(text, 2, &tm->tm_sec) && (!when_sign(text, '.') || when_fraction(text, ret_ns));
-}
-
-/* "Z", "+01:00", "+0100", or nothing. */
-static bool when_zone(const char **text, int *ret_east_s)
-{
-	int hours = 0, minutes = 0, sign = **text == '-' ? -1 : 1;
-	if (**text == '\0' || when_sign(text, 'Z'))
-		return true;
-	if (!when_sign(text, '+') && !when_sign(text, '-'))
-		return false;
-	bool read = when_digits(text, 2, &hours);
-	when_sign(text, ':');
-	read = read && when_digits(text, 2, &minutes) && hours < 24 && minutes < 60;
-	*ret_east_s = sign * (hours * 60 + minutes) * 60;
-	return read;
+	return !when_read(text, ":%S", tm) || !when_sign(text, '.') || when_fraction(text, ret_ns);
 }
 
 /* timegm(3) turns the 30th of February into the first or second of March. */
@@ -94,19 +65,20 @@ static bool when_is_day_of_calendar(const struct tm *asked, time_t seconds)
 
 static enum err when_time(const char *text, struct when *ret_when)
 {
-	struct tm tm = {0};
+	struct tm tm = {0}, zone = {0};
 	int64_t fraction_ns = 0;
-	int east_s = 0;
-	if (!when_date(&text, &tm))
+	if (!when_read(&text, "%Y-%m-%d", &tm) || tm.tm_year + 1900 < WHEN_YEAR_MIN ||
+	    tm.tm_year + 1900 > WHEN_YEAR_MAX)
 		return ERR_INVALID;
 	if ((when_sign(&text, 'T') || when_sign(&text, ' ')) && !when_clock(&text, &tm, &fraction_ns))
 		return ERR_INVALID;
+	when_read(&text, "%z", &zone); /* Without a zone, the time is UTC. */
 	struct tm normal = tm;
 	time_t seconds = timegm(&normal);
-	if (!when_is_day_of_calendar(&tm, seconds) || !when_zone(&text, &east_s) || *text != '\0')
+	if (!when_is_day_of_calendar(&tm, seconds) || labs(zone.tm_gmtoff) > WHEN_ZONE_S_MAX || *text != '\0')
 		return ERR_INVALID;
-	*ret_when =
-	    (struct when){.kind = WHEN_TIME, .time_ns = (seconds - east_s) * (int64_t)CLOCK_NS_PER_S + fraction_ns};
+	*ret_when = (struct when){.kind = WHEN_TIME,
+	                          .time_ns = (seconds - zone.tm_gmtoff) * (int64_t)CLOCK_NS_PER_S + fraction_ns};
 	return ERR_OK;
 }
 

@@ -16,10 +16,8 @@ enum { TOKEN_FORM_ED25519 = 2, TOKEN_FORM_P256 = 3 };
 
 static char *text_write(struct bytes bytes, struct arena *arena)
 {
-	size_t size = base64_text_size(bytes.size);
-	char *text = arena_take(arena, size + 1);
+	char *text = arena_take(arena, base64_text_size(bytes.size) + 1);
 	base64_write(bytes, text);
-	text[size] = '\0';
 	for (char *at = text; *at != '\0'; at++)
 		*at = (char)(*at == '+' ? '-' : *at == '/' ? '_' : *at == '=' ? '\0' : *at);
 	return text;

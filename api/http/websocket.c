@@ -19,7 +19,7 @@ enum {
 	    4096, /* data is passed on as it arrives: the longest input that waits is a control frame */
 	WEBSOCKET_PONGS_BYTES_MAX = 4096, /* with more unsent output than this, pings are ignored */
 	WEBSOCKET_DIGEST_BYTES = 20,      /* of SHA-1 */
-	WEBSOCKET_ACCEPT_BYTES = 28,      /* the same in base64 */
+	WEBSOCKET_ACCEPT_BYTES = 29,      /* the same in base64, with a terminating zero */
 };
 
 /* The state of a connection. */
@@ -358,8 +358,8 @@ void websocket_begin(struct connection *connection, const struct websocket_offer
 	offer_accept(offer->key, accept);
 	int size = snprintf(head, sizeof head,
 	                    "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
-	                    "Sec-WebSocket-Accept: %.*s\r\n%s\r\n",
-	                    WEBSOCKET_ACCEPT_BYTES, accept, offer->bears ? "Sec-WebSocket-Protocol: Bearer\r\n" : "");
+	                    "Sec-WebSocket-Accept: %s\r\n%s\r\n",
+	                    accept, offer->bears ? "Sec-WebSocket-Protocol: Bearer\r\n" : "");
 	check(size > 0 && (size_t)size < sizeof head);
 	connection_become(connection, &websocket_protocol);
 	struct websocket *websocket = connection->state;

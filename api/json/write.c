@@ -64,8 +64,8 @@ static void writer_put_base64(struct json_writer *writer, struct bytes bytes)
 		writer->err = buffer_extend(writer->buffer, size + 2, &room);
 	if (writer->err != ERR_OK)
 		return;
-	room[0] = room[size + 1] = '"';
 	base64_write(bytes, (char *)room + 1);
+	room[0] = room[size + 1] = '"'; /* The second quote replaces the terminating zero. */
 }
 
 /* json_string() checks the UTF-8. NULL is the empty string, as for protobuf-c's packer. */

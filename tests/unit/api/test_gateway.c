@@ -126,7 +126,7 @@ static const char *large_put(size_t size)
 {
 	size_t text_size = base64_text_size(size);
 	uint8_t *value = arena_take(&client.arena, size);
-	char *text = arena_take(&client.arena, text_size);
+	char *text = arena_take(&client.arena, text_size + 1);
 	memset(value, 'x', size);
 	base64_write(bytes_of(value, size), text);
 	return arena_format(&client.arena, "{\"key\":\"YQ==\",\"value\":\"%.*s\"}", (int)text_size, text);

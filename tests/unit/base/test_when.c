@@ -30,6 +30,7 @@ static void a_time_is_utc_unless_it_says_where(void **state)
 	means("2026-12-01", NOON - 12 * 3600 * SECOND);
 	means("2026-12-01T13:00:00+01:00", NOON);
 	means("2026-12-01T06:30:00-0530", NOON);
+	means("2026-12-1 9:00 -03", NOON);
 	means("2026-12-01T12:00:01.25Z", NOON + 5 * SECOND / 4);
 	means("2024-02-29T00:00Z", INT64_C(1709164800) * SECOND);
 }
@@ -60,6 +61,9 @@ static void what_is_no_point_of_time_is_refused(void **state)
 	                                    "2026-12-01T",
 	                                    "2026-12-01T12:00:00.",
 	                                    "2026-12-01T12:00:00+1",
+	                                    "2026-12-01T12:00:00+24:00",
+	                                    "2026-12-01T12:00:60",
+	                                    "2026-12-01T12:00:",
 	                                    "2026-12-01T12:00:00Zx",
 	                                    "1969-12-31",
 	                                    "now"};
