@@ -48,7 +48,11 @@ bool mount_entry_parse(char *line, struct mount_entry *ret_entry)
 	char *type = separator + 3;
 	const char *label = mount_take_label(type);
 	*separator = '\0';
-	type[strcspn(type, " \n")] = '\0';
+	char *source = type + strcspn(type, " \n");
+	if (*source != '\0')
+		*source++ = '\0';
+	source[strcspn(source, " \n")] = '\0';
+	mount_unescape(source);
 	char *point = line, *root = line;
 	for (int field = 0; field < MOUNT_FIELDS_BEFORE_POINT; field++) {
 		root = point;
@@ -71,6 +75,7 @@ bool mount_entry_parse(char *line, struct mount_entry *ret_entry)
 	                                  .device = makedev(major, minor),
 	                                  .mount_point = point,
 	                                  .type = type,
+	                                  .source = source,
 	                                  .label = label,
 	                                  .root = root,
 	                                  .is_unlinked = deleted != NULL,
@@ -79,7 +84,7 @@ bool mount_entry_parse(char *line, struct mount_entry *ret_entry)
 	return true;
 }
 
-struct mount_table mount_table_read(const char *process, struct arena *arena)
+static struct mount_table mount_table_load(const char *process, size_t bytes_max, struct arena *arena)
 {
 	struct mount_table table = {0};
 	FILE *file = fopen(arena_format(arena, "/proc/%s/mountinfo", process), "re");
@@ -87,7 +92,7 @@ struct mount_table mount_table_read(const char *process, struct arena *arena)
 		return table;
 	AUTO_FREE char *line = NULL;
 	size_t capacity = 0;
-	while (arena_size_bytes(arena) < MOUNT_TABLE_BYTES_MAX && getline(&line, &capacity, file) >= 0) {
+	while (arena_size_bytes(arena) < bytes_max && getline(&line, &capacity, file) >= 0) {
 		struct mount_entry mount;
 		if (!mount_entry_parse(arena_dup_string(arena, bytes_of_string(line)), &mount))
 			continue;
@@ -96,6 +101,16 @@ struct mount_table mount_table_read(const char *process, struct arena *arena)
 	}
 	fclose(file);
 	return table;
+}
+
+struct mount_table mount_table_read(const char *process, struct arena *arena)
+{
+	return mount_table_load(process, MOUNT_TABLE_BYTES_MAX, arena);
+}
+
+struct mount_table mount_table_own(struct arena *arena)
+{
+	return mount_table_load("self", SIZE_MAX, arena);
 }
 
 const char *mount_path_within(const char *path, const char *directory)

@@ -16,7 +16,7 @@ enum { MOUNT_TABLE_BYTES_MAX = 8 << 20, MOUNT_TABLE_DEPTH_MAX = 32 };
 struct mount_entry {
 	int id, parent;
 	dev_t device;
-	const char *mount_point, *type;
+	const char *mount_point, *type, *source;
 	const char *label; /* The value of the option context=, or NULL. */
 	const char *root;  /* The mounted file or directory, as a path within its filesystem. */
 	bool is_unlinked;  /* The root was deleted or replaced, or FUSE has merely dropped its name from the cache. */
@@ -32,6 +32,8 @@ struct mount_table {
 bool mount_entry_parse(char *line, struct mount_entry *ret_entry);
 /* `process` is a name in /proc, such as "self". The table is empty if the process has gone, or /proc is not mounted. */
 struct mount_table mount_table_read(const char *process, struct arena *arena);
+/* The same for this process, without the limit on the size. */
+struct mount_table mount_table_own(struct arena *arena);
 /* The mount in which a lookup of this absolute path would end, or NULL. */
 const struct mount_entry *mount_table_resolve(const struct mount_table *table, const char *path);
 const struct mount_entry *mount_table_find(const struct mount_table *table, int id);

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/common/moment.h"
 
-#include <fcntl.h>
 #include <inttypes.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/calendar.h"
+#include "base/subprocess.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/memory.h"
 #include "base/quantity.h"
 #include "base/when.h"
@@ -23,27 +23,13 @@ enum { MOMENT_DAY_S = 24 * 60 * 60 };
 static void moment_ask_date(const char *text, enum moment_zone zone, char *ret_ns, size_t size_max)
 {
 	AUTO_FREE char *option = memory_format("--date=%s", text);
-	char *const words[] = {(char *)"date", option, (char *)"+%s%N", zone == MOMENT_UTC ? (char *)"-u" : NULL, NULL};
-	int ends[2], status = 1;
-	size_t size = 0;
-	pid_t child;
-	posix_spawn_file_actions_t actions;
-	ret_ns[0] = '\0';
-	if (pipe(ends) != 0)
-		return;
-	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-	posix_spawn_file_actions_addclose(&actions, ends[0]);
-	posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-	bool runs = posix_spawnp(&child, words[0], &actions, NULL, words, environ) == 0;
-	posix_spawn_file_actions_destroy(&actions);
-	close(ends[1]);
-	for (ssize_t more;
-	     runs && size < size_max - 1 && (more = read(ends[0], ret_ns + size, size_max - 1 - size)) > 0;)
-		size += (size_t)more;
-	close(ends[0]);
-	runs = runs && waitpid(child, &status, 0) == child && status == 0;
-	ret_ns[runs ? size : 0] = '\0';
+	const char *const words[] = {"date", option, "+%s%N", zone == MOMENT_UTC ? "-u" : NULL, NULL};
+	AUTO_FD int output = memfd_create("date", MFD_CLOEXEC);
+	const struct subprocess date = {.words = words, .output = &output, .is_quiet = true};
+	int status;
+	bool has_answered = output >= 0 && subprocess_run(&date, &status) == 0 && status == 0;
+	ssize_t size = has_answered ? pread(output, ret_ns, size_max - 1, 0) : 0;
+	ret_ns[size > 0 ? size : 0] = '\0';
 }
 
 static enum cli_exit moment_unknown(const char *text)

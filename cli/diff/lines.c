@@ -3,13 +3,13 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/subprocess.h"
 #include "base/file.h"
 #include "base/memory.h"
 #include "base/visible.h"
@@ -40,15 +40,7 @@ static int lines_file(const struct lines *lines)
 /* Returns 0, or errno of the failure to start it. */
 static int lines_run_diff(char *const words[], int output, int *ret_status)
 {
-	pid_t child;
-	posix_spawn_file_actions_t actions;
-	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-	int error = posix_spawnp(&child, words[0], &actions, NULL, words, environ);
-	posix_spawn_file_actions_destroy(&actions);
-	while (error == 0 && waitpid(child, ret_status, 0) < 0)
-		error = errno == EINTR ? 0 : errno;
-	return error;
+	return subprocess_run(&(struct subprocess){.words = (const char *const *)words, .output = &output}, ret_status);
 }
 
 static enum colour lines_colour(size_t number, char first)

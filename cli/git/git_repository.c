@@ -4,15 +4,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/subprocess.h"
 #include "base/path.h"
 #include "cli/git/git_directory.h"
 
@@ -23,16 +22,10 @@ enum { GIT_OUTPUT_BYTES_MAX = 128 << 10 }; /* more than the longest message of a
 	((const char *const[]){"git", "--git-dir=.", "-c", "core.fsync=all", "-c", "core.ignoreCase=false", "-c",      \
 	                       "gc.autoDetach=false", "-c", "core.hooksPath=/dev/null", __VA_ARGS__, NULL})
 
-/* `fd` becomes the child's descriptor `as`. */
-static enum cli_exit git_start(const struct git_repository *repository, const char *const *words, int fd, int as,
-                               pid_t *ret_child)
+static enum cli_exit git_start(const struct git_repository *repository, struct subprocess git, pid_t *ret_child)
 {
-	posix_spawn_file_actions_t actions;
-	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_addfchdir_np(&actions, repository->directory);
-	posix_spawn_file_actions_adddup2(&actions, fd, as);
-	int error = posix_spawnp(ret_child, words[0], &actions, NULL, (char *const *)words, environ);
-	posix_spawn_file_actions_destroy(&actions);
+	git.directory = &repository->directory;
+	int error = subprocess_start(&git, ret_child);
 	if (error == 0)
 		return EXIT_OK;
 	return command_fail(EXIT_FAILED, "cannot run git: %s; --git requires git to be installed", strerror(error));
@@ -41,7 +34,7 @@ static enum cli_exit git_start(const struct git_repository *repository, const ch
 static enum cli_exit git_wait(const struct git_repository *repository, pid_t child)
 {
 	int status = -1;
-	if (TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) == child && status == 0)
+	if (subprocess_wait(child, &status) == 0 && status == 0)
 		return EXIT_OK;
 	return command_fail(EXIT_FAILED, "git failed in %s; fix the problem, then run this command again to continue",
 	                    repository->path);
@@ -54,7 +47,7 @@ static enum cli_exit git_run(const struct git_repository *repository, const char
 	int output = memfd_create("git", MFD_CLOEXEC);
 	if (output < 0)
 		return command_fail(EXIT_FAILED, "cannot run git: %s", strerror(errno));
-	enum cli_exit status = git_start(repository, words, output, STDOUT_FILENO, &child);
+	enum cli_exit status = git_start(repository, (struct subprocess){.words = words, .output = &output}, &child);
 	if (status == EXIT_OK)
 		status = git_wait(repository, child);
 	char *text = arena_zero(arena, GIT_OUTPUT_BYTES_MAX + 1, 1);
@@ -155,8 +148,8 @@ enum cli_exit git_import_begin(struct git_repository *repository)
 	int ends[2];
 	if (pipe2(ends, O_CLOEXEC) != 0 || (repository->stream = fdopen(ends[1], "w")) == NULL)
 		return command_fail(EXIT_FAILED, "cannot run git: %s", strerror(errno));
-	enum cli_exit status = git_start(repository, GIT("fast-import", "--quiet", "--done"), ends[0], STDIN_FILENO,
-	                                 &repository->importer);
+	const struct subprocess importer = {.words = GIT("fast-import", "--quiet", "--done"), .input = &ends[0]};
+	enum cli_exit status = git_start(repository, importer, &repository->importer);
 	close(ends[0]);
 	if (status != EXIT_OK)
 		fclose(repository->stream);

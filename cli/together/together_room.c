@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
-#include <mntent.h>
 #include <sched.h>
 #include <signal.h>
 #include <string.h>
@@ -24,7 +23,6 @@
 #include "client/terminal/signals.h"
 
 #define ROOM_SOURCE "etcfs-together" /* of the tmpfs, in the list of mounts */
-#define ROOM_MOUNTS "/proc/self/mounts"
 
 enum { ROOM_NOT_EXECUTABLE = 126, ROOM_NOT_FOUND = 127, ROOM_SIGNALED = 128 }; /* as in shells */
 
@@ -32,14 +30,12 @@ enum { ROOM_NOT_EXECUTABLE = 126, ROOM_NOT_FOUND = 127, ROOM_SIGNALED = 128 }; /
 
 bool room_is_around(void)
 {
-	FILE *mounts = setmntent(ROOM_MOUNTS, "re");
-	bool found = false;
-	if (mounts == NULL)
-		return false;
-	for (const struct mntent *entry; !found && (entry = getmntent(mounts)) != NULL;)
-		found = strcmp(entry->mnt_fsname, ROOM_SOURCE) == 0;
-	endmntent(mounts);
-	return found;
+	AUTO_ARENA struct arena arena = {0};
+	struct mount_table mounts = mount_table_own(&arena);
+	for (size_t at = 0; at < mounts.count; at++)
+		if (strcmp(mounts.all[at].source, ROOM_SOURCE) == 0)
+			return true;
+	return false;
 }
 
 /* Returns the flags that a remount must repeat. */

@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
-#include <mntent.h>
 #include <sched.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -14,6 +13,7 @@
 
 #include "base/label.h"
 #include "base/metadata.h"
+#include "base/mount_table.h"
 #include "base/path.h"
 #include "base/proto.h"
 #include "base/setting.h"
@@ -206,19 +206,18 @@ static struct setting_list layer_list_mounts(struct layer *layer)
 {
 	const char **points = NULL;
 	size_t count = 0;
-	FILE *table = setmntent("/proc/self/mounts", "re");
-	for (const struct mntent *entry; table != NULL && (entry = getmntent(table)) != NULL;) {
-		bool is_new = preview_rest(layer->top, entry->mnt_dir) != NULL;
+	AUTO_ARENA struct arena arena = {0};
+	struct mount_table mounts = mount_table_own(&arena);
+	for (size_t mount = 0; mount < mounts.count; mount++) {
+		const char *point = mounts.all[mount].mount_point;
+		bool is_new = preview_rest(layer->top, point) != NULL;
 		for (size_t at = 0; at < count && is_new; at++)
-			is_new =
-			    strcmp(points[at], entry->mnt_dir) != 0 && preview_rest(points[at], entry->mnt_dir) == NULL;
+			is_new = strcmp(points[at], point) != 0 && preview_rest(points[at], point) == NULL;
 		if (!is_new)
 			continue;
 		points = arena_more(&layer->arena, points, count, sizeof *points);
-		points[count++] = arena_format(&layer->arena, "%s", entry->mnt_dir);
+		points[count++] = arena_format(&layer->arena, "%s", point);
 	}
-	if (table != NULL)
-		endmntent(table);
 	return (struct setting_list){.words = points, .count = count};
 }
 

@@ -3,10 +3,10 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <mntent.h>
 #include <stdarg.h>
 #include <string.h>
 
+#include "base/mount_table.h"
 #include "base/quantity.h"
 #include "base/visible.h"
 #include "client/terminal/terminal.h"
@@ -87,18 +87,13 @@ static bool command_is_relative(const char *word)
  * no mount that hangs is asked. */
 static bool command_is_on_mount(const char *word)
 {
-	char strings[PATH_MAX + 512];
-	struct mntent entry;
-	bool found = false;
-	FILE *mounts = word[0] == '/' ? setmntent("/proc/self/mounts", "re") : NULL;
-	while (mounts != NULL && !found && getmntent_r(mounts, &entry, strings, sizeof strings) != NULL) {
-		size_t size = strlen(entry.mnt_dir);
-		found = strcmp(entry.mnt_type, "fuse.etcfs") == 0 && strncmp(word, entry.mnt_dir, size) == 0 &&
-		        (word[size] == '/' || word[size] == '\0');
-	}
-	if (mounts != NULL)
-		endmntent(mounts);
-	return found;
+	AUTO_ARENA struct arena arena = {0};
+	struct mount_table mounts = word[0] == '/' ? mount_table_own(&arena) : (struct mount_table){0};
+	for (size_t at = 0; at < mounts.count; at++)
+		if (strcmp(mounts.all[at].type, MOUNT_TYPE_ETCFS) == 0 &&
+		    mount_path_within(word, mounts.all[at].mount_point) != NULL)
+			return true;
+	return false;
 }
 
 bool command_is_path(const char *word)

@@ -17,6 +17,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/mount_table.h"
 
 /* The detached clone of the mount, opened for reading: open_by_handle_at() refuses an O_PATH descriptor. */
 static int root_open(const char *mount_point)
@@ -48,22 +49,15 @@ static bool root_device(int root, unsigned *ret_major, unsigned *ret_minor)
 	return true;
 }
 
-/* proc_pid_mountinfo(5): the third field of a line is the device. */
+/* If the table cannot be read, the mount is assumed to exist. */
 static bool mount_is_there(unsigned major, unsigned minor)
 {
-	FILE *table = fopen("/proc/self/mountinfo", "re");
-	if (table == NULL)
-		return true; /* unknown, so assume that it exists */
-	AUTO_FREE char *line = NULL;
-	size_t room = 0;
-	bool there = false;
-	while (!there && getline(&line, &room, table) > 0) {
-		unsigned line_major, line_minor;
-		there = sscanf(line, "%*u %*u %u:%u ", &line_major, &line_minor) == 2 && line_major == major &&
-		        line_minor == minor;
-	}
-	fclose(table);
-	return there;
+	AUTO_ARENA struct arena arena = {0};
+	struct mount_table mounts = mount_table_own(&arena);
+	for (size_t at = 0; at < mounts.count; at++)
+		if (mounts.all[at].device == makedev(major, minor))
+			return true;
+	return mounts.count == 0;
 }
 
 static bool answer_send(int socket, uint32_t number, int error)

@@ -2,11 +2,11 @@
 #include "sync/machine/places.h"
 
 #include <limits.h>
-#include <mntent.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/file.h"
+#include "base/mount_table.h"
 #include "client/node/client.h"
 
 enum { PLACES_LIST_BYTES_MAX = 256 << 10 };
@@ -27,12 +27,11 @@ static void places_add(const char *top, const char *place)
 /* An etcfs mount may hang, so mounts are found in the mount table, without touching them. */
 static void places_add_mounts(const char *top)
 {
-	FILE *table = setmntent("/proc/self/mounts", "re");
-	for (const struct mntent *entry; table != NULL && (entry = getmntent(table)) != NULL;)
-		if (strcmp(entry->mnt_type, "fuse.etcfs") == 0)
-			places_add(top, entry->mnt_dir);
-	if (table != NULL)
-		endmntent(table);
+	AUTO_ARENA struct arena arena = {0};
+	struct mount_table mounts = mount_table_own(&arena);
+	for (size_t at = 0; at < mounts.count; at++)
+		if (strcmp(mounts.all[at].type, MOUNT_TYPE_ETCFS) == 0)
+			places_add(top, mounts.all[at].mount_point);
 }
 
 /* The daemon lists its files in its data directory: mountd/config/secret_files.h. An older daemon writes no such list,

@@ -28,6 +28,7 @@ static void a_line_of_mountinfo_is_parsed(void **state)
 	    "36 35 98:0 /mnt1 /etc\\040of\\011all rw,noatime master:1 - fuse.etcfs etcfs rw,errors=continue\n";
 	struct mount_entry parsed;
 	assert_true(mount_entry_parse(line, &parsed));
+	assert_string_equal(parsed.source, "etcfs");
 	assert_string_equal(parsed.mount_point, "/etc of\tall");
 	assert_string_equal(parsed.type, "fuse.etcfs");
 	assert_int_equal(parsed.id, 36);
