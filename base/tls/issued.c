@@ -382,10 +382,3 @@ enum err issued_revoke_some(const struct issued_revocation *revocation, struct a
 	survey_fini(&survey);
 	return err;
 }
-
-enum err issued_revoke(const char *directory, const char *const *names, size_t name_count, struct arena *arena,
-                       struct issued_list *ret_list, struct problem *ret_problem)
-{
-	const struct issued_revocation revocation = {.directory = directory, .names = names, .name_count = name_count};
-	return issued_revoke_some(&revocation, arena, ret_list, ret_problem);
-}

@@ -141,14 +141,6 @@ int64_t tls_other_expiry_s(const struct tls *tls)
 	return tls->other_expiry_s;
 }
 
-struct bytes tls_protocol(const struct tls *tls)
-{
-	const unsigned char *name;
-	unsigned size;
-	SSL_get0_alpn_selected(tls->ssl, &name, &size);
-	return bytes_of(name, size);
-}
-
 /* ---- state ---- */
 
 enum tls_state tls_state(const struct tls *tls)

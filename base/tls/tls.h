@@ -241,8 +241,6 @@ bool tls_is_past(int64_t expiry_s);
 /* Whether the other side's certificate covers this host name or IP address. Common names do not count. */
 bool tls_covers(const struct tls *tls, const char *host);
 struct tls_identity tls_other_identity(const struct tls *tls);
-/* The protocol that ALPN chose; empty: none. */
-struct bytes tls_protocol(const struct tls *tls);
 
 /* Of the other side's certificate. */
 enum tls_kind {

@@ -138,12 +138,6 @@ bool history_knows_time(struct history_table *table, int64_t revision, struct by
 	return node != NULL;
 }
 
-size_t history_count(struct history_table *table)
-{
-	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&table->mutex);
-	return table->by_id.count;
-}
-
 void history_save(struct history_table *table, struct buffer *buffer)
 {
 	uint64_t id;

@@ -43,8 +43,6 @@ bool history_find(struct history_table *table, uint64_t id, struct arena *arena,
 /* The time of a place that is already known. This saves reading the change log, where the time is next to everything
  * that the revision changed. */
 bool history_knows_time(struct history_table *table, int64_t revision, struct bytes key, int64_t *ret_time_ns);
-/* The number of known objects. */
-size_t history_count(struct history_table *table);
 
 /* For the next daemon, see takeover.h. ERR_CORRUPT. */
 struct buffer;

@@ -52,7 +52,7 @@ enum err backup_open_as(const char *name, const char *path, struct bytes passphr
 {
 	struct backup *backup = memory_new(sizeof *backup);
 	backup->path = memory_dup_string(name);
-	enum err err = source_open_checked(path, passphrase, backup_check_head, &backup->source, ret_problem);
+	enum err err = source_open(path, passphrase, backup_check_head, &backup->source, ret_problem);
 	if (err == ERR_OK)
 		err = backup_open_kind(backup, ret_problem);
 	if (err == ERR_OK) {

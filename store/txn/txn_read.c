@@ -179,24 +179,6 @@ static void read_end(struct kv_txn_reading *reading)
 	comparing_end(&reading->comparing);
 }
 
-enum err kv_txn_read(struct kv_view *view, const struct kv_txn *txn, const struct caller *caller, struct arena *arena,
-                     struct kv_result *ret_result)
-{
-	struct kv_txn_reading reading = {.view = view, .arena = arena};
-	bool done = false;
-	enum err err = read_begin(&reading, txn, caller);
-	if (err == ERR_OK)
-		err = read_step(&reading, SIZE_MAX, &done);
-	read_end(&reading);
-	if (err == ERR_OK)
-		*ret_result = reading.result;
-	else if (err == ERR_PERMISSION)
-		*ret_result = (struct kv_result){.refused = reading.judge.refused};
-	return err;
-}
-
-/* ---- in pieces ---- */
-
 enum err kv_txn_reading_new(struct kv_view *view, const struct kv_txn *txn, const struct caller *caller,
                             struct arena *arena, struct kv_txn_reading **ret_reading)
 {

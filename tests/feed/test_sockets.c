@@ -184,7 +184,8 @@ static void node_revoke(const struct node *node)
 	const char *name = node->self.name;
 	struct issued_list list;
 	struct problem problem;
-	assert_int_equal(issued_revoke(site.directory, &name, 1, &site.arena, &list, &problem), ERR_OK);
+	const struct issued_revocation revocation = {.directory = site.directory, .names = &name, .name_count = 1};
+	assert_int_equal(issued_revoke_some(&revocation, &site.arena, &list, &problem), ERR_OK);
 }
 
 static void changes_pass_a_relay(void **state)

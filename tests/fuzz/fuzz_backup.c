@@ -63,7 +63,7 @@ static void file_read_any(struct bytes file)
 		fd = memfd_create("backup", MFD_CLOEXEC);
 	snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
 	check(ftruncate(fd, 0) == 0 && lseek(fd, 0, SEEK_SET) == 0 && file_write_all(fd, file) == ERR_OK);
-	enum err err = source_open(path, BYTES_NONE, &source, &problem);
+	enum err err = source_open(path, BYTES_NONE, NULL, &source, &problem);
 	check(err == ERR_OK || problem.text[0] != '\0');
 	if (err != ERR_OK)
 		return;

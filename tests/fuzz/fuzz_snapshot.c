@@ -40,7 +40,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	int fd = memfd_create("fuzz", MFD_CLOEXEC);
 	check(fd >= 0 && file_write_all(fd, bytes_of(data, size)) == ERR_OK);
 	snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-	if (source_open(path, BYTES_NONE, &source, &problem) == ERR_OK) {
+	if (source_open(path, BYTES_NONE, NULL, &source, &problem) == ERR_OK) {
 		if (etcd_open(source, &etcd, &problem) == ERR_OK) {
 			snapshot_read(etcd);
 			etcd_close(etcd);

@@ -137,13 +137,8 @@ static enum err source_open_file(struct source *source, const char *path, struct
 	return source->cipher != NULL ? source_unseal(source, ret_problem) : ERR_OK;
 }
 
-enum err source_open(const char *path, struct bytes passphrase, struct source **ret_source, struct problem *ret_problem)
-{
-	return source_open_checked(path, passphrase, NULL, ret_source, ret_problem);
-}
-
-enum err source_open_checked(const char *path, struct bytes passphrase, source_check *check_plain,
-                             struct source **ret_source, struct problem *ret_problem)
+enum err source_open(const char *path, struct bytes passphrase, source_check *check_plain, struct source **ret_source,
+                     struct problem *ret_problem)
 {
 	struct source *source = memory_new(sizeof *source);
 	source->piece = UINT64_MAX;

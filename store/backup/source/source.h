@@ -8,16 +8,14 @@
 #include "store/backup/types.h"
 
 struct source;
+/* Checks the first bytes of a plain file, so that a wrong stream, which may never end, is not copied. */
+typedef enum err source_check(struct bytes head, struct problem *ret_problem);
 /* "-" is standard input, which is first copied to a temporary file without a name. passphrase: empty if none was given.
  * Each error comes with the problem. ERR_NOT_FOUND, ERR_PERMISSION, ERR_IO; ERR_INVALID: the passphrase is missing or
- * wrong, or there is one for a plain file; ERR_FORMAT_NEWER; ERR_CORRUPT: the file is sealed, and cut. */
-enum err source_open(const char *path, struct bytes passphrase, struct source **ret_source,
+ * wrong, or there is one for a plain file; ERR_FORMAT_NEWER; ERR_CORRUPT: the file is sealed, and cut.
+ * check_plain may be NULL. */
+enum err source_open(const char *path, struct bytes passphrase, source_check *check_plain, struct source **ret_source,
                      struct problem *ret_problem) MUST_USE;
-/* The same, but the first bytes of a plain file must pass a check. So a wrong stream, which may never end, is not
- * copied. */
-typedef enum err source_check(struct bytes head, struct problem *ret_problem);
-enum err source_open_checked(const char *path, struct bytes passphrase, source_check *check_plain,
-                             struct source **ret_source, struct problem *ret_problem) MUST_USE;
 void source_close(struct source *source); /* may be NULL */
 
 uint64_t source_size(const struct source *source); /* of the content */

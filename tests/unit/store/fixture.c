@@ -375,3 +375,18 @@ void fixture_break_row(const char *path, const char *key)
 {
 	fixture_change_row(path, FAMILY_HEAD, bytes_of_string(key), "?");
 }
+
+enum err fixture_txn_read(struct kv_view *view, const struct kv_txn *txn, const struct caller *caller,
+                          struct arena *arena, struct kv_result *ret_result)
+{
+	struct kv_txn_reading *reading;
+	bool done;
+	enum err err = kv_txn_reading_new(view, txn, caller, arena, &reading);
+	if (err != ERR_OK)
+		return err;
+	kv_view_ref(view);
+	err = kv_txn_reading_step(reading, SIZE_MAX, &done);
+	*ret_result = *kv_txn_reading_result(reading);
+	kv_txn_reading_free(reading);
+	return err;
+}

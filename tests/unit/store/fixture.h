@@ -116,3 +116,7 @@ void fixture_lose_directory(const char *path, const char *prefix);
 void fixture_lose(struct fixture *fixture, enum family family, struct bytes row);
 /* Makes the newest record of a key unreadable, in a closed database. */
 void fixture_break_row(const char *path, const char *key);
+
+/* Reads a transaction in one step. The view stays the caller's. */
+enum err fixture_txn_read(struct kv_view *view, const struct kv_txn *txn, const struct caller *caller,
+                          struct arena *arena, struct kv_result *ret_result);

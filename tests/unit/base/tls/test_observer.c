@@ -209,7 +209,8 @@ static void a_revoked_relay_neither_follows_nor_is_followed(void **state)
 	const char *name = "gone";
 	struct issued_list list;
 	issue("ca", name, "rack", "localhost");
-	assert_int_equal(issued_revoke("ca", &name, 1, &arena, &list, &problem), ERR_OK);
+	const struct issued_revocation revocation = {.directory = "ca", .names = &name, .name_count = 1};
+	assert_int_equal(issued_revoke_some(&revocation, &arena, &list, &problem), ERR_OK);
 	assert_int_equal(follow(name, "n1"), TLS_FAULT_REVOKED);
 	assert_int_equal(follow("web", name), TLS_FAULT_REVOKED);
 }

@@ -305,7 +305,10 @@ static void h2_is_preferred_and_unknown_protocols_are_refused(void **state)
 		client_begin(&client, NULL, 0, cases[at].offered);
 		shake(&client, TLS_RECEIVE_BYTES_MAX);
 		assert_int_equal(tls_state(client.server), TLS_OPEN);
-		assert_true(bytes_equal(tls_protocol(client.server), bytes_of_string(cases[at].chosen)));
+		const unsigned char *chosen;
+		unsigned size;
+		SSL_get0_alpn_selected(client.ssl, &chosen, &size);
+		assert_true(bytes_equal(bytes_of(chosen, size), bytes_of_string(cases[at].chosen)));
 		client_end(&client);
 	}
 	client_begin(&client, NULL, 0, "\x04spdy");

@@ -32,7 +32,8 @@ static void a_place_keeps_its_id_until_all_lookups_are_forgotten(void **state)
 	assert_true(bytes_equal(found.key, BYTES_LITERAL("/a")));
 	history_forget(table, id, 1);
 	assert_false(history_find(table, id, &arena, &found));
-	assert_int_equal(history_count(table), 1);
+	assert_false(history_knows_time(table, 5, five.key, &time_ns));
+	assert_true(history_knows_time(table, 6, six.key, &time_ns));
 	history_table_free(table);
 	arena_fini(&arena);
 }
@@ -48,16 +49,16 @@ static void many_places_have_different_ids(void **state)
 		struct history_place each = place(i % 7 + 1, arena_format(&arena, "/d/%d", i / 7));
 		ids[i] = history_look_up(table, &each);
 	}
-	assert_int_equal(history_count(table), MANY);
 	for (int i = 0; i < MANY; i++) {
 		struct history_place found;
 		assert_true(history_find(table, ids[i], &arena, &found));
 		assert_int_equal(found.revision, i % 7 + 1);
 		assert_true(bytes_equal(found.key, bytes_of_string(arena_format(&arena, "/d/%d", i / 7))));
 	}
-	for (int i = 0; i < MANY; i++)
+	for (int i = 0; i < MANY; i++) {
 		history_forget(table, ids[i], 1);
-	assert_int_equal(history_count(table), 0);
+		assert_false(history_find(table, ids[i], &arena, &(struct history_place){0}));
+	}
 	history_table_free(table);
 	arena_fini(&arena);
 }

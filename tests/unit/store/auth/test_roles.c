@@ -86,7 +86,7 @@ static enum err range(struct fixture *f, const struct caller *caller, struct byt
 	struct kv_view *view = kv_view_open(f->kv);
 	enum err err = kv_range(view, &request, &f->arena, &response);
 	assert_true(err != ERR_PERMISSION || bytes_equal(response.refused, start));
-	assert_int_equal(kv_txn_read(view, &reads, caller, &f->arena, &result), err);
+	assert_int_equal(fixture_txn_read(view, &reads, caller, &f->arena, &result), err);
 	assert_int_equal(kv_may_use(view, caller, &(struct kv_grant){KV_RIGHT_READ, start, end}), err);
 	if (end.size == 0) {
 		assert_int_equal(kv_may_read(view, caller, start, NULL), err == ERR_OK);
@@ -232,7 +232,7 @@ static enum err compare_get_else(struct fixture *f, const char *compared, const 
 	enum err err = txn(f, &t, &one);
 	struct kv_result result;
 	struct kv_view *view = kv_view_open(f->kv);
-	assert_int_equal(kv_txn_read(view, &one, &t, &f->arena, &result), err);
+	assert_int_equal(fixture_txn_read(view, &one, &t, &f->arena, &result), err);
 	kv_view_close(view);
 	assert_int_equal(txn(f, &t, &two), err);
 	return err;

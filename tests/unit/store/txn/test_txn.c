@@ -467,7 +467,7 @@ static void a_transaction_that_changes_nothing_is_read_from_a_view(void **state)
 	struct kv_txn txn = {.compares = both, .compare_count = 2, .success = ops, .success_count = 2};
 	struct kv_view *view = kv_view_open(f->kv);
 	struct kv_result read = {0};
-	assert_int_equal(kv_txn_read(view, &txn, NULL, &f->arena, &read), ERR_OK);
+	assert_int_equal(fixture_txn_read(view, &txn, NULL, &f->arena, &read), ERR_OK);
 	struct kv_result *applied = fixture_txn(f, &txn); /* the same from the log */
 	assert_true(read.succeeded && applied->succeeded);
 	assert_int_equal(read.revision, applied->revision);
@@ -481,20 +481,20 @@ static void a_transaction_that_changes_nothing_is_read_from_a_view(void **state)
 	kv_result_free(applied);
 	struct kv_op put = PUT(.key = B("/c"));
 	assert_int_equal(
-	    kv_txn_read(view, &(struct kv_txn){.failure = &put, .failure_count = 1}, NULL, &f->arena, &read),
+	    fixture_txn_read(view, &(struct kv_txn){.failure = &put, .failure_count = 1}, NULL, &f->arena, &read),
 	    ERR_INVALID);
 	one.range.revision = 4;
 	assert_int_equal(
-	    kv_txn_read(view, &(struct kv_txn){.success = &one, .success_count = 1}, NULL, &f->arena, &read),
+	    fixture_txn_read(view, &(struct kv_txn){.success = &one, .success_count = 1}, NULL, &f->arena, &read),
 	    ERR_FUTURE);
 	assert_int_equal(
-	    kv_txn_read(view, &(struct kv_txn){.compares = &is_two, .compare_count = 1}, NULL, &f->arena, &read),
+	    fixture_txn_read(view, &(struct kv_txn){.compares = &is_two, .compare_count = 1}, NULL, &f->arena, &read),
 	    ERR_OK);
 	assert_true(read.succeeded);
 	struct kv_compare is_root = {
 	    KV_ID, KV_EQUAL, {.start = B("/")}, (int64_t)fixture_directory(f, "/").id, BYTES_NONE};
 	assert_int_equal(
-	    kv_txn_read(view, &(struct kv_txn){.compares = &is_root, .compare_count = 1}, NULL, &f->arena, &read),
+	    fixture_txn_read(view, &(struct kv_txn){.compares = &is_root, .compare_count = 1}, NULL, &f->arena, &read),
 	    ERR_OK);
 	assert_true(read.succeeded); /* although it has no marker */
 	kv_view_close(view);
@@ -507,7 +507,7 @@ static size_t read_in_steps(struct fixture *f, const struct kv_txn *txn, size_t 
 	struct kv_result once = {0};
 	struct kv_view *view = kv_view_open(f->kv);
 	size_t steps = 0;
-	assert_int_equal(kv_txn_read(view, txn, NULL, &f->arena, &once), ERR_OK);
+	assert_int_equal(fixture_txn_read(view, txn, NULL, &f->arena, &once), ERR_OK);
 	assert_int_equal(kv_txn_reading_new(view, txn, NULL, &f->arena, &reading), ERR_OK);
 	assert_int_equal(fixture_put(f, "/later", "it does not see"), ERR_OK);
 	for (bool done = false; !done; steps++)

@@ -71,7 +71,7 @@ enum err saved_open(struct saved *saved, struct bytes file)
 	assert_int_equal(ftruncate(saved->fd, 0), 0);
 	assert_int_equal(lseek(saved->fd, 0, SEEK_SET), 0);
 	assert_int_equal(file_write_all(saved->fd, file), ERR_OK);
-	assert_int_equal(source_open(saved->path, BYTES_NONE, &saved->source, &saved->problem), ERR_OK);
+	assert_int_equal(source_open(saved->path, BYTES_NONE, NULL, &saved->source, &saved->problem), ERR_OK);
 	saved->problem.text[0] = '\0';
 	enum err err = archive_open(saved->source, &saved->archive, &saved->problem);
 	assert_true(err == ERR_OK || saved->problem.text[0] != '\0');

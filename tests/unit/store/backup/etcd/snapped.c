@@ -91,7 +91,7 @@ enum err snapped_open(struct snapped *snapped, struct bytes file)
 	assert_int_equal(ftruncate(snapped->fd, 0), 0);
 	assert_int_equal(lseek(snapped->fd, 0, SEEK_SET), 0);
 	assert_int_equal(file_write_all(snapped->fd, file), ERR_OK);
-	assert_int_equal(source_open(snapped->path, BYTES_NONE, &snapped->source, &snapped->problem), ERR_OK);
+	assert_int_equal(source_open(snapped->path, BYTES_NONE, NULL, &snapped->source, &snapped->problem), ERR_OK);
 	snapped->problem.text[0] = '\0';
 	enum err err = etcd_open(snapped->source, &snapped->etcd, &snapped->problem);
 	assert_true(err == ERR_OK || snapped->problem.text[0] != '\0');

@@ -67,7 +67,7 @@ static enum err open_file(struct fixture *f, struct bytes passphrase)
 	source_close(f->source);
 	f->source = NULL;
 	f->problem.text[0] = '\0';
-	return source_open(f->path, passphrase, &f->source, &f->problem);
+	return source_open(f->path, passphrase, NULL, &f->source, &f->problem);
 }
 
 static void assert_content(struct fixture *f, size_t size)
@@ -288,7 +288,7 @@ static void a_pipe_is_copied_first(void **state)
 	close(ends[1]);
 	dup2(ends[0], STDIN_FILENO);
 	close(ends[0]);
-	assert_int_equal(source_open("-", BYTES_NONE, &f->source, &f->problem), ERR_OK);
+	assert_int_equal(source_open("-", BYTES_NONE, NULL, &f->source, &f->problem), ERR_OK);
 	dup2(input, STDIN_FILENO);
 	close(input);
 	assert_content(f, 5000);
@@ -299,7 +299,7 @@ static void a_file_that_cannot_be_read_is_explained(void **state)
 	struct fixture *f = *state;
 	assert_int_equal(open_file(f, BYTES_NONE), ERR_NOT_FOUND);
 	assert_string_equal(f->problem.text, "cannot open the backup: No such file or directory");
-	assert_int_not_equal(source_open(f->directory, BYTES_NONE, &f->source, &f->problem), ERR_OK);
+	assert_int_not_equal(source_open(f->directory, BYTES_NONE, NULL, &f->source, &f->problem), ERR_OK);
 	assert_string_equal(f->problem.text, "cannot read the backup: Is a directory");
 }
 
