@@ -11,6 +11,7 @@
 #include "base/owner.h"
 #include "base/proto.h"
 #include "mountd/config/doubts.pb-c.h"
+#include "mountd/copy/copy.h"
 
 enum { HAS_RUN_BYTES_MAX = 16384, HAS_RUN_MODE = 0600 };
 
@@ -38,7 +39,6 @@ const char *has_run_path(const struct config *config, struct arena *arena)
 	const char *const paths[] = {
 	    config->certificates != NULL ? arena_format(arena, "%s/" HAS_RUN_FILE, config->certificates) : NULL,
 	    has_run_next_to(config->config_file, arena),
-	    has_run_next_to(config->copy_directory, arena),
 	    has_run_next_to(config->data_directory, arena),
 	};
 	for (size_t at = 0; at < sizeof paths / sizeof *paths; at++) {
@@ -74,23 +74,35 @@ static bool has_run_forbids(const struct config *config, struct bytes packed)
 	return is_ours && !is_told_to_restore;
 }
 
+/* What shows that the node has run, and must be removed before it may found a cluster. NULL: there is nothing. */
+static const char *has_run_evidence(const struct config *config, struct arena *arena)
+{
+	struct bytes packed = BYTES_NONE;
+	const char *path = has_run_path(config, arena);
+	if (path != NULL && file_read(path, HAS_RUN_BYTES_MAX, arena, &packed) != ERR_NOT_FOUND &&
+	    has_run_forbids(config, packed))
+		return path;
+	/* A node with nothing but flags has its mark next to its data, and so perhaps on the missing disk. */
+	bool has_only_flags = config->certificates == NULL && config->config_file == NULL;
+	bool has_copy = config->copy_directory != NULL && copy_exists(config->copy_directory);
+	return has_only_flags && has_copy && config->restore.file == NULL ? config->copy_directory : NULL;
+}
+
 enum err has_run_check(const struct config *config, struct problem *ret_problem)
 {
 	AUTO_ARENA struct arena arena = {0};
-	struct bytes packed = BYTES_NONE;
 	if (config->is_observer || config->join_url != NULL || config->cluster_exists ||
 	    config_holds_node(config->data_directory))
 		return ERR_OK;
-	const char *path = has_run_path(config, &arena);
-	if (path == NULL || file_read(path, HAS_RUN_BYTES_MAX, &arena, &packed) == ERR_NOT_FOUND ||
-	    !has_run_forbids(config, packed))
+	const char *evidence = has_run_evidence(config, &arena);
+	if (evidence == NULL)
 		return ERR_OK;
 	return problem_of(
 	    ERR_NOT_FOUND, ret_problem,
 	    "this node has run before, but --data-dir %s has no data; mount its disk. If the data is lost, "
 	    "replace this member or restore a backup (see docs/recovery.md). To %s instead, remove %s",
 	    config->data_directory,
-	    config->restore.file != NULL ? "repeat the last restore" : "start a new, empty cluster", path);
+	    config->restore.file != NULL ? "repeat the last restore" : "start a new, empty cluster", evidence);
 }
 
 void has_run_record(const struct config *config)

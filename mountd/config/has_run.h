@@ -2,7 +2,7 @@
 /*
  * The data directory of a member looks the same before its first start as when its disk is not mounted. A member that
  * founded an empty cluster then would show no files, and erase its local copy. So it leaves a mark outside that
- * directory: with its certificates, or else next to its configuration file, its local copy or the directory itself.
+ * directory: with its certificates, or else next to its configuration file or the directory itself.
  */
 #pragma once
 
@@ -12,5 +12,5 @@
 const char *has_run_path(const struct config *config, struct arena *arena);
 /* ERR_NOT_FOUND, with the problem: the node has run before, has no data, and would found a cluster. */
 enum err has_run_check(const struct config *config, struct problem *ret_problem) MUST_USE;
-/* Call it once the data directory belongs to the node. A failure is logged. */
+/* Call it when nothing is in the way of the start any more. A failure is logged. */
 void has_run_record(const struct config *config);

@@ -223,7 +223,7 @@ class Node:
 
     def marks(self):
         """The files by which the node knows that it has run."""
-        paths = [Path(f"{self.options[option]}.has-run") for option in ("config_file", "copy_to", "data_dir")
+        paths = [Path(f"{self.options[option]}.has-run") for option in ("config_file", "data_dir")
                  if self.options.get(option)]
         paths += [Path(self.options["certificates"], "has-run")] if self.options.get("certificates") else []
         return [path for path in paths if path.exists()]

@@ -57,11 +57,15 @@ def a_bare_node_waits_for_its_disk_and_can_be_told_to_start_over(cluster):
     expect(not (node / "file").exists(), "the cluster is empty")
 
 
-def the_local_copy_is_kept(cluster):
+def the_local_copy_is_kept_even_if_the_mark_was_on_the_missing_disk(cluster):
     node = cluster[1]
     copy = node.options["copy_to"] = node.folder / "copy"
-    _survives(node, node.folder / "copy.has-run")
+    save(node.start().wait_ready() / "file", "precious")
     until(lambda: (copy / "files/file").exists(), SECONDS, "the copy has the file")
+    node.stop()
+    node.forget()
+    node.data.mkdir()
+    expect(_expect_refused(node) == copy and load(copy / "files/file") == "precious", "the copy is in the way")
 
 
 def the_mark_is_with_the_certificates(cluster):
@@ -98,7 +102,7 @@ def members_that_all_lack_their_disks_found_no_new_cluster(cluster):
 
 if __name__ == "__main__":
     run_groups(Group(Cluster(1, starts=False), a_bare_node_waits_for_its_disk_and_can_be_told_to_start_over),
-               Group(Cluster(1, starts=False), the_local_copy_is_kept),
+               Group(Cluster(1, starts=False), the_local_copy_is_kept_even_if_the_mark_was_on_the_missing_disk),
                Group(ObservedCluster(1, starts=False), the_mark_is_with_the_certificates),
                Group(Cluster(1, starts=False), a_restore_line_that_was_left_in_the_file_does_not_count),
                Group(Cluster(3), members_that_all_lack_their_disks_found_no_new_cluster))
