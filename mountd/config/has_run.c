@@ -94,6 +94,8 @@ enum err has_run_check(const struct config *config, struct problem *ret_problem)
 	if (config->is_observer || config->join_url != NULL || config->cluster_exists ||
 	    config_holds_node(config->data_directory))
 		return ERR_OK;
+	if (access(arena_format(&arena, "%s/store", config->data_directory), F_OK) == 0)
+		return ERR_OK; /* The directory is damaged, and opening it gives the better message. */
 	const char *evidence = has_run_evidence(config, &arena);
 	if (evidence == NULL)
 		return ERR_OK;
