@@ -566,8 +566,17 @@ static void command_lease(struct world *world, const struct arguments *arguments
 	fprintf(world->out, "%ju ms\n", (uintmax_t)(until_ms > node->now_ms ? until_ms - node->now_ms : 0));
 }
 
+/* The number of the request for a pre-vote that is waiting to be delivered, or 0. */
+static uint64_t world_candidacy(const struct world *world, uint64_t from, uint64_t to)
+{
+	for (size_t nth = 0; nth < world->queue_count; nth++)
+		if (world_matches(world, nth, from, to) && world->queue[nth]->head.type == RAFT_PRE_VOTE)
+			return world->queue[nth]->head.read_id;
+	return 0;
+}
+
 /* fake from=A to=B type=N term=T [index= index_term= commit= round= reject= hint= hint_term= read_id=]: B receives this
- * message */
+ * message. Without read_id, it answers B's request for a pre-vote, if that is still on its way to A. */
 static void command_fake(struct world *world, const struct arguments *arguments)
 {
 	struct node_message message = {0};
@@ -584,6 +593,8 @@ static void command_fake(struct world *world, const struct arguments *arguments)
 	                                     .hint = argument_option(arguments, "hint", 0),
 	                                     .hint_term = argument_option(arguments, "hint_term", 0),
 	                                     .read_id = argument_option(arguments, "read_id", 0)};
+	if (message.head.read_id == 0)
+		message.head.read_id = world_candidacy(world, message.head.to, message.head.from);
 	node_receive(&world->nodes[argument_option(arguments, "to", 1)], &message);
 }
 
