@@ -11,7 +11,6 @@
 #include "base/owner.h"
 #include "base/proto.h"
 #include "mountd/config/doubts.pb-c.h"
-#include "mountd/copy/copy.h"
 
 enum { HAS_RUN_BYTES_MAX = 16384, HAS_RUN_MODE = 0600 };
 
@@ -84,7 +83,8 @@ static const char *has_run_evidence(const struct config *config, struct arena *a
 		return path;
 	/* A node with nothing but flags has its mark next to its data, and so perhaps on the missing disk. */
 	bool has_only_flags = config->certificates == NULL && config->config_file == NULL;
-	bool has_copy = config->copy_directory != NULL && copy_exists(config->copy_directory);
+	bool has_copy = config->copy_directory != NULL &&
+	                access(arena_format(arena, "%s/files", config->copy_directory), F_OK) == 0;
 	return has_only_flags && has_copy && config->restore.file == NULL ? config->copy_directory : NULL;
 }
 
