@@ -92,12 +92,13 @@ static enum err transport_listen(struct transport *transport, const char *url)
 {
 	struct route_addresses addresses;
 	int error = NNG_EADDRINVAL;
+	size_t before = transport->port_count;
 	route_resolve(url, &addresses);
 	if (transport_is_everywhere(url))
 		snprintf(addresses.urls[addresses.count++], ROUTE_URL_BYTES, "tcp://0.0.0.0%s", strrchr(url, ':'));
 	for (size_t at = 0; at < addresses.count && (error != NNG_EADDRINUSE || transport->port_count != 0); at++)
 		error = transport_listen_at(transport, addresses.urls[at]);
-	if (transport->port_count != 0)
+	if (transport->port_count > before)
 		return ERR_OK;
 	enum err err = stream_err(error);
 	log_error("listen_failed", "url=%s error=\"%s\" remedy=\"%s\"", url,
