@@ -30,7 +30,8 @@ def _begin(site, package):
 
 
 def _expect_changes_arrive(site, text):
-    site[1].run(f"echo {text} | tee /etc/app/conf >/etc.d/web/conf.d/site")
+    """The edit is made on the mount, because sync holds a local one that comes right after a run of dpkg."""
+    site[1].run(f"echo {text} | tee /etc.d/app/conf >/etc.d/web/conf.d/site")
     for machine in site.machines:
         for file in "/etc/app/conf", "/run/site":
             wait_for(machine, f"cat {file}", text)
