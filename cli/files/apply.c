@@ -67,7 +67,7 @@ static enum cli_exit command_apply(const struct invocation *invocation, struct a
 	if (invocation->keep_modes && invocation->archive)
 		return command_fail(EXIT_USAGE,
 		                    "--keep-modes cannot be combined with --archive, which copies the modes");
-	TRY_EXIT(message_check(invocation, arena));
+	TRY_EXIT(message_check(invocation));
 	TRY_EXIT(local_read_without(invocation, arena, &request, &local));
 	if (invocation->keep_modes)
 		TRY_EXIT(apply_keep_modes(invocation, &request, arena));

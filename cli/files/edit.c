@@ -309,7 +309,7 @@ static enum cli_exit command_edit(const struct invocation *invocation, struct ar
 {
 	struct edit edit = {.invocation = invocation, .arena = arena};
 	edit.path = bytes_of_string(invocation->arguments[0]);
-	enum cli_exit status = message_check(invocation, arena);
+	enum cli_exit status = message_check(invocation);
 	if (status == EXIT_OK)
 		status = tree_list(invocation, invocation->arguments[0], NULL, arena, &edit.listing);
 	if (status != EXIT_OK)

@@ -272,7 +272,7 @@ static enum cli_exit restore_check_options(const struct invocation *invocation, 
 		                    "missing --at or --from; run 'etcfs restore --at WHEN %s', where WHEN is a "
 		                    "revision, a time or an age (-10m), or use --from BACKUP",
 		                    invocation->users ? "--users [NAME]" : invocation->arguments[0]);
-	return message_check(invocation, arena);
+	return message_check(invocation);
 }
 
 static enum cli_exit command_restore(const struct invocation *invocation, struct arena *arena)

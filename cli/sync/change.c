@@ -275,7 +275,7 @@ static enum cli_exit choose_all(const struct invocation *invocation, struct aren
 	AUTO_SESSION struct session session = {.invocation = invocation, .arena = arena};
 	enum cli_exit status = change_select(&session);
 	if (status == EXIT_OK)
-		status = message_check(invocation, arena);
+		status = message_check(invocation);
 	for (size_t at = 0; at < session.selected_count && status == EXIT_OK; at++) {
 		if (at != 0 && session.selected[at].synced == session.selected[at - 1].synced)
 			session.summary.n_paths--; /* the later state counts */

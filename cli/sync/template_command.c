@@ -102,7 +102,7 @@ static enum cli_exit command_sync_template(const struct invocation *invocation, 
 		                    "missing file; specify the template to turn back into an ordinary file");
 	enum cli_exit status = session_open(&session);
 	if (status == EXIT_OK)
-		status = message_check(invocation, arena);
+		status = message_check(invocation);
 	if (status == EXIT_OK)
 		status = session_select(&session);
 	for (size_t at = 0; at < session.selected_count && status == EXIT_OK; at++) {

@@ -299,7 +299,7 @@ static enum cli_exit command_together(const struct invocation *invocation, struc
 	if (status == EXIT_OK)
 		status = together_find_node(&together);
 	if (status == EXIT_OK)
-		status = message_check(&together.invocation, arena);
+		status = message_check(&together.invocation);
 	if (status == EXIT_OK)
 		status = together_prepare(&together);
 	if (status != EXIT_OK)
