@@ -107,8 +107,13 @@ def the_survivor_of_a_pair_speaks_for_itself(_):
 
 def members_with_the_previous_release_are_reported(_):
     with Cluster(3, starts=False) as cluster, Notifiers("--json", "/app") as notifiers:
-        cluster[2].program = cluster[3].program = former.programs() / "etcfsd"
+        current = cluster[1].program
+        for node in cluster:
+            node.program = former.programs() / "etcfsd"
         cluster.start()
+        cluster[1].stop()
+        cluster[1].program = current
+        cluster[1].ensure_running()
         _make_healthy(cluster)
         notifiers.start(cluster[1], cluster[2])
         save(cluster[3] / "app", "one\n")
