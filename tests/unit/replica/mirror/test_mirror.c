@@ -494,6 +494,33 @@ static void small_changes_come_in_transfers_of_one_piece(void **state)
 	assert_int_equal(mirror_position(web.mirror).revision, fixture_revision(&member));
 }
 
+static uint64_t end_writes(const struct end *end)
+{
+	struct kv_view *view = kv_view_open(end->fixture.kv);
+	uint64_t index = kv_view_index(view);
+	kv_view_close(view);
+	return index;
+}
+
+/* Each key makes 16 MB of directory rows, and a piece has room for dozens of them. */
+static void deep_keys_of_one_piece_are_written_one_by_one(void **state)
+{
+	enum { KEYS = 2, LEVELS = 4000 };
+	void *transfer;
+	char tail[2 * LEVELS + 1] = "";
+	for (size_t at = 0; at + 1 < sizeof tail; at++)
+		tail[at] = at % 2 == 0 ? '/' : 'd';
+	FOLLOW(&web, &member);
+	for (int count = 0; count < KEYS; count++)
+		assert_int_equal(fixture_put(&member, arena_format(&member.arena, "/a/%d%s", count, tail), ""), ERR_OK);
+	uint64_t before = end_writes(&web);
+	assert_int_equal(transfer_to(&web, &member, &transfer), ERR_OK);
+	assert_true(pass_piece(&web, transfer).is_last);
+	transfer_close(transfer);
+	assert_int_equal(mirror_position(web.mirror).revision, fixture_revision(&member));
+	assert_true(end_writes(&web) - before >= KEYS);
+}
+
 /* ---- runs ---- */
 
 static void put_old_files(void)
@@ -613,6 +640,7 @@ int main(void)
 	    CASE(a_store_that_has_lost_a_row_is_replaced),
 	    CASE(changes_end_at_the_revision_asked_for),
 	    CASE(small_changes_come_in_transfers_of_one_piece),
+	    CASE(deep_keys_of_one_piece_are_written_one_by_one),
 	    CASE(adding_a_path_transfers_only_that_path),
 	    CASE(a_run_does_not_bring_back_a_deleted_file),
 	    CASE(a_path_that_was_removed_and_added_again_is_sent_again),
