@@ -145,7 +145,7 @@ start_node() {
 	mount_option=--mount=$demo_dir/$1/mnt
 	[ -z "$no_fuse" ] || mount_option=
 	start "$demo_dir/$1/log" "$build_dir/etcfsd" --name "$1" --data-dir "$demo_dir/$1/data" \
-		${mount_option:+"$mount_option" --reads=available} --supervise --initial-cluster "$members" \
+		${mount_option:+"$mount_option"} --supervise --initial-cluster "$members" \
 		--listen-peer-urls "tcp://127.0.0.1:$(peer_port "$1")" \
 		--listen-client-urls "http://127.0.0.1:$(client_port "$1")"
 }

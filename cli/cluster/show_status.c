@@ -70,7 +70,7 @@ static void status_print_head(const Etcfs__Control__StatusResponse *status, stru
 	if (!status->has_quorum)
 		status_say(COLOUR_BAD, status_has_stale_reads(status)
 		                           ? "writes will fail; the mount is still readable"
-		                           : "writes will time out; reads still work with --reads=local");
+		                           : "writes will time out; to read a file, use etcfs get --local");
 	if (status->reads_only)
 		printf("%s was made read-only by an administrator. To allow writes and locks here, run this on another "
 		       "member: etcfs member read-write %s\n",

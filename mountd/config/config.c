@@ -143,7 +143,7 @@ static enum err config_mount(struct option_set *set, struct config *config, stru
 {
 	size_t kind;
 	uint64_t file_bytes;
-	/* Configuration files of earlier releases may have the mode `open`, which is now the default mode. */
+	/* Configuration files of earlier releases may have the mode `open`, which was as strict as `linearizable`. */
 	if (strcasecmp(option_text(set, OPTION_READS), "open") == 0)
 		kind = FS_READS_LINEARIZABLE;
 	else

@@ -162,10 +162,12 @@ def a_voter_dies(cluster):
 
 def the_quorum_is_lost(cluster):
     with trial(cluster):
+        save(cluster[1] / "expiring", "text")
+        os.setxattr(cluster[1] / "expiring", "user.etcfs.ttl", b"1h")
         cluster[2].kill()
         cluster[3].kill()
         expect_firing(cluster, "EtcfsError", finding="no_quorum")
-        expect(errno_of(load, cluster[1] / "unknown") == errno.EIO, "a read fails")
+        expect(errno_of(load, cluster[1] / "expiring") == errno.EIO, "a file that may have expired cannot be read")
         expect_firing(cluster, "EtcfsMountErrors", instance=cluster[1].target)
 
 

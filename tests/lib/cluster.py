@@ -154,7 +154,15 @@ class Node:
         mount = _top_mount(self.mount)
         if not mount or not mount[1].startswith("fuse"):
             return False
-        return errno_of(os.stat, self.mount / "no such name") == errno.ENOENT and _top_mount(self.mount) == mount
+        answers = errno_of(os.stat, self.mount / "no such name") == errno.ENOENT
+        return answers and self._is_current() and _top_mount(self.mount) == mount
+
+    def _is_current(self):
+        """Without a quorum, the mount answers from its last state."""
+        try:
+            return b"serving its last state" not in (self.mount / ".etcfs/health").read_bytes()
+        except OSError:
+            return False
 
     def wait_ready(self, seconds=READY_SECONDS):
         until(self.is_ready, seconds, f"{self.name} is ready")

@@ -129,7 +129,7 @@ def the_mount_is_not_accessed_without_a_quorum(cluster):
     said = node.etcfs("get", "--local", link / "conf.d/site", status=NOT_FOUND, seconds=10)
     expect("its key /web/conf.d/site" in said, f"the note of a raw command needs no quorum: {said}")
     expect("no quorum" in node.etcfs("log", "--timeout", "100ms", link / "conf.d", status=FAILED, seconds=10), "why")
-    expect("reads still work with --reads=local" in node.etcfs("status", status=FAILED), "the default mode's advice")
+    expect("etcfs get --local" in node.etcfs("status", status=FAILED), "the status says how to read a file")
 
 
 if __name__ == "__main__":
@@ -137,6 +137,6 @@ if __name__ == "__main__":
                      a_name_that_the_store_knows_stays_a_key, another_users_link_is_refused,
                      a_plain_name_is_the_file_unless_it_names_something_else, a_write_that_leaves_the_mount_is_refused,
                      a_note_does_not_wait_for_a_frozen_node),
-               Group(Cluster(2, read_timeout="60s"), the_mount_is_not_accessed_without_a_quorum),
+               Group(Cluster(2, reads="linearizable", read_timeout="60s"), the_mount_is_not_accessed_without_a_quorum),
                exhaustive=[a_name_that_the_store_knows_stays_a_key, the_mount_is_not_accessed_without_a_quorum,
                            a_write_that_leaves_the_mount_is_refused, a_note_does_not_wait_for_a_frozen_node])

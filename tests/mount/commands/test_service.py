@@ -83,12 +83,13 @@ def systemd_gets_notified_of_readiness_and_stop(cluster):
 
 
 def a_service_without_a_quorum_is_not_ready_and_reports_why(cluster):
-    """Other services that wait for the mount must not start and fail. With local reads, a node is ready alone if it has
-    data. A node that restarts in place is ready, too."""
+    """With linearizable reads, other services that wait for the mount must not start and fail. In the other modes, a
+    node is ready alone if it has data. A node that restarts in place is ready, too."""
     n1, n2, n3 = cluster
     cluster.start()
     for node in cluster:
         node.stop()
+    n1.options["reads"] = "linearizable"
     cluster.start_service(n1)
     told = cluster.told_until("STATUS=") + cluster.told_until("STATUS=")
     expect(all("no quorum" in text and "EXTEND_TIMEOUT_USEC=" in text for text in told),
@@ -102,6 +103,11 @@ def a_service_without_a_quorum_is_not_ready_and_reports_why(cluster):
     cluster.told_until("RELOADING=1")
     cluster.told_until("EXTEND_TIMEOUT_USEC=92000000")
     expect(not any("quorum" in text for text in cluster.told_until("READY=1")), "a reload does not wait for a quorum")
+    n1.kill()
+    del n1.options["reads"]
+    cluster.start_service(n1)
+    cluster.told_until("READY=1")
+    expect(load(n1 / "ready") == "ready", "by default, a node shows its last state")
     n1.kill()
     n1.options["reads"] = "local"
     try:

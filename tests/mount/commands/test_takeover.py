@@ -262,7 +262,8 @@ def programs_wait_until_a_daemon_has_caught_up(cluster):
     n3, others = cluster[3], cluster.nodes[:2]
     usual = dict(n3.options)
     n3.stop()
-    n3.options.update(read_timeout="1500ms", write_timeout="1500ms")  # short, but enough for a save on a busy machine
+    # The timeouts are short, but enough for a save on a busy machine.
+    n3.options.update(reads="linearizable", read_timeout="1500ms", write_timeout="1500ms")
     n3.start().wait_ready()
     os.makedirs(n3 / "late")
     fd = os.open(n3 / "late/closed", os.O_WRONLY | os.O_CREAT)

@@ -1,6 +1,6 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""With --reads=available, a node that cannot confirm its reads serves its last state, read-only, and says so."""
+"""By default, a node that cannot confirm its reads serves its last state, read-only, and says so."""
 
 import contextlib
 import errno
@@ -66,7 +66,7 @@ def a_program_reads_and_watches_through_an_outage(cluster):
         node.wait_logged(" reads_stale ")
         until(lambda: not node.status()["has_quorum"], SECONDS, "the node misses its leader")
         said = node.etcfs("status", status=1)
-        expect("the mount is still readable" in said and "--reads=local" not in said, said)
+        expect("the mount is still readable" in said and "--local" not in said, said)
         node.etcfs("get", "/app/file", status=1)
         expect(load(node / "app/file") == "one", "only the mount falls back")
     reader.stop()
@@ -209,7 +209,6 @@ def a_node_that_was_left_behind_stops_serving(cluster):
 
 def a_full_disk_is_an_outage(cluster):
     node = cluster[1]
-    node.options["reads"] = "available"
     cluster.start()
     save(node / "kept", "kept")
     stall_the_log(cluster, node)
@@ -222,7 +221,6 @@ def a_full_disk_is_an_outage(cluster):
 
 def a_full_disk_does_not_delay_a_reload(cluster):
     node, loaded = cluster[1], cluster.folder / "loaded"
-    node.options["reads"] = "available"
     cluster.start()
     save(node / "keys", "one")
     save(loaded, "")
@@ -257,7 +255,7 @@ class _OldKernel(Cluster):
 
 
 if __name__ == "__main__":
-    OPTIONS = {"reads": "available", "write_timeout": f"{scaled(5):.0f}s"}
+    OPTIONS = {"write_timeout": f"{scaled(5):.0f}s"}
     run_groups(
         Group(Cluster(3, **OPTIONS), a_program_reads_and_watches_through_an_outage,
               whatever_needs_the_cluster_still_fails, an_election_is_no_outage, a_paused_daemon_tries_again_first,

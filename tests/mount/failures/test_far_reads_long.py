@@ -65,5 +65,5 @@ def no_read_is_stale_or_torn(cluster):
 
 
 if __name__ == "__main__":
-    run_groups(*(Group(DistantCluster(3, delay), no_read_is_stale_or_torn, label=f"{delay}ms") for delay in (2, 60)),
-               seconds=3600)
+    run_groups(*(Group(DistantCluster(3, delay, reads="linearizable"), no_read_is_stale_or_torn, label=f"{delay}ms")
+                 for delay in (2, 60)), seconds=3600)

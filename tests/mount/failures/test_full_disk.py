@@ -165,7 +165,6 @@ def a_reload_on_a_full_disk_leaves_the_daemon_running(_):
 def a_restart_on_a_full_disk_keeps_the_mount(_):
     with SmallDisk(3) as cluster:
         node, manager = cluster[1], Manager(cluster.folder)
-        node.options["reads"] = "available"
         cluster.start()
         save(node / "kept", "kept")
         node.stop()

@@ -103,5 +103,6 @@ def an_outage_keeps_the_names_except_of_files_that_expire(cluster):
 
 if __name__ == "__main__":
     run_groups(Group(Cluster(1, supervise=True, election_timeout="5s"), a_crash_keeps_the_names),
-               Group(Cluster(1, read_timeout=f"{READ_SECONDS:.0f}s"), a_read_waits_for_as_long_as_names_keep_expiring),
-               Group(Cluster(2, reads="available"), an_outage_keeps_the_names_except_of_files_that_expire))
+               Group(Cluster(1, reads="linearizable", read_timeout=f"{READ_SECONDS:.0f}s"),
+                     a_read_waits_for_as_long_as_names_keep_expiring),
+               Group(Cluster(2), an_outage_keeps_the_names_except_of_files_that_expire))

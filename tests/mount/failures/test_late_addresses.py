@@ -67,7 +67,7 @@ def _is_healthy(url):
 
 class Trio(Cluster):
     def __init__(self):
-        super().__init__(3, starts=False, allow_plain_peers=True, reads="available")
+        super().__init__(3, starts=False, allow_plain_peers=True)
 
     def __enter__(self):
         super().__enter__()

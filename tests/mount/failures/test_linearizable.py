@@ -65,4 +65,4 @@ def _expect_fails(operations, history, checker=check):
 
 
 if __name__ == "__main__":
-    run(Cluster(3), the_checks_find_planted_errors, all_reads_and_writes_are_linearizable)
+    run(Cluster(3, reads="linearizable"), the_checks_find_planted_errors, all_reads_and_writes_are_linearizable)

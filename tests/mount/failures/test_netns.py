@@ -24,5 +24,6 @@ def all_reads_and_writes_are_linearizable_while_the_network_fails(cluster):
 
 
 if __name__ == "__main__":
-    run(Networked(read_timeout="1s", write_timeout="2s"), all_reads_and_writes_are_linearizable_while_the_network_fails,
+    run(Networked(reads="linearizable", read_timeout="1s", write_timeout="2s"),
+        all_reads_and_writes_are_linearizable_while_the_network_fails,
         needs=["ip", "bridge", "nsenter"])

@@ -48,5 +48,6 @@ def all_reads_and_writes_are_linearizable_whatever_fails(cluster):
 
 
 if __name__ == "__main__":
-    run(Networked(read_timeout="1s", write_timeout="2s"), all_reads_and_writes_are_linearizable_whatever_fails,
+    run(Networked(reads="linearizable", read_timeout="1s", write_timeout="2s"),
+        all_reads_and_writes_are_linearizable_whatever_fails,
         needs=["ip", "bridge", "nsenter"])

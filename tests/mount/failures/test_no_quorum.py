@@ -1,6 +1,7 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""One node of three is left. Reads and writes fail with the documented error after the documented time."""
+"""One node of three is left. Linearizable reads and writes fail with the documented error after the documented time.
+test_available.py covers the default read mode."""
 
 import errno
 import os
@@ -132,9 +133,10 @@ def without_a_quorum_shells_report_that_nothing_is_saved(cluster):
 
 if __name__ == "__main__":
     run_groups(
-        Group(Cluster(3, read_timeout=f"{READ_SECONDS}s", write_timeout=f"{WRITE_SECONDS}s"),
+        Group(Cluster(3, reads="linearizable", read_timeout=f"{READ_SECONDS}s", write_timeout=f"{WRITE_SECONDS}s"),
               calls_on_a_follower_without_a_quorum_fail_as_documented,
               calls_on_a_leader_without_a_quorum_fail_as_documented),
-        Group(Cluster(3, read_timeout=PATIENT, write_timeout=PATIENT), ctrl_c_ends_a_blocked_call),
+        Group(Cluster(3, reads="linearizable", read_timeout=PATIENT, write_timeout=PATIENT),
+              ctrl_c_ends_a_blocked_call),
         Group(Cluster(3, reads="local", write_timeout=f"{SHELL_SECONDS}s"),
               without_a_quorum_shells_report_that_nothing_is_saved))

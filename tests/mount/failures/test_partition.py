@@ -142,7 +142,7 @@ def a_node_without_answers_reports_it_everywhere(cluster):
 
 
 if __name__ == "__main__":
-    run(Networked(read_timeout="2s", write_timeout="3s", lock_ttl="3s"),
+    run(Networked(reads="linearizable", read_timeout="2s", write_timeout="3s", lock_ttl="3s"),
         a_leader_that_is_cut_off_reports_it_and_shows_no_old_data, a_lock_of_a_node_that_is_cut_off_is_lost,
         a_leader_that_only_sends_is_replaced, a_leader_that_only_receives_is_replaced,
         the_leader_reports_a_broken_link_between_its_followers, a_broken_link_between_two_nodes_does_not_stop_saves,

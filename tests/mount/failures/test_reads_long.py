@@ -78,5 +78,5 @@ def no_answer_is_old(cluster):
 
 
 if __name__ == "__main__":
-    run_groups(Group(Networked(snapshot_count=50), no_answer_is_old),
+    run_groups(Group(Networked(reads="linearizable", snapshot_count=50), no_answer_is_old),
                needs=["ip", "bridge", "nsenter"], seconds=3600)

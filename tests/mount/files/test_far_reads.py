@@ -204,5 +204,5 @@ if __name__ == "__main__":
                      a_hard_linked_file_is_read_without_the_leader, a_busy_file_is_never_stale,
                      a_busy_file_slows_only_its_own_readers),
                Group(DistantCluster(3, 2 * ROUND_TRIP_MS), a_member_that_is_too_far_for_leases_has_a_finding),
-               Group(DistantCluster(3, 2 * ROUND_TRIP_MS, read_timeout="2s"),
+               Group(DistantCluster(3, 2 * ROUND_TRIP_MS, reads="linearizable", read_timeout="2s"),
                      a_program_that_retries_can_read_once_the_quorum_is_back))
