@@ -64,6 +64,13 @@ enum err idmap_parse(const char *text, struct idmap_ranges *ret_ranges)
 	return ERR_OK;
 }
 
+enum err idmap_parse_option(const char *text, struct idmap_ranges *ret_ranges)
+{
+	if (strcasecmp(text, "names") == 0)
+		return idmap_parse(IDMAP_ALL_IDS, ret_ranges);
+	return idmap_parse(strcasecmp(text, "numbers") == 0 ? "" : text, ret_ranges);
+}
+
 bool idmap_includes(const struct idmap_ranges *ranges, uint32_t id)
 {
 	for (size_t at = 0; at < ranges->count; at++)
@@ -77,7 +84,7 @@ bool idmap_includes(const struct idmap_ranges *ranges, uint32_t id)
 struct named_account {
 	const char *name;
 	uint32_t id, hash;
-	bool collides;
+	const struct named_account *twin; /* Another account with the same hash, or NULL. */
 };
 
 uint32_t idmap_hash(struct bytes name)
@@ -113,9 +120,8 @@ static void accounts_add(struct idmap_accounts *accounts, const struct idmap_ran
 	                                  .hash = idmap_hash(bytes_of_string(name))};
 	struct named_account *other = map_find(&accounts->by_hash, account->hash);
 	if (other != NULL) {
-		account->collides = other->collides = true;
-		accounts->collision =
-		    arena_format(&accounts->arena, "%s (%u) and %s (%u)", other->name, other->id, name, id);
+		account->twin = other;
+		other->twin = account;
 	}
 	map_set(&accounts->by_id, id, account);
 	map_set(&accounts->by_hash, account->hash, account);
@@ -234,14 +240,23 @@ const char *idmap_problem(struct idmap *map, struct arena *arena)
 			    "cannot be used, so the ids %s may be locked out of their files; make both regular "
 			    "files outside the mount, or run 'etcfs owners numbers' on another member",
 			    map->ranges.text);
-		if (accounts->collision != NULL)
-			return arena_format(
-			    arena,
-			    "the names %s in /etc/%s have the same hash, so both are locked out of their "
-			    "files; rename or remove one of them",
-			    accounts->collision, idmap_files[kind]);
 	}
 	return NULL;
+}
+
+const char *idmap_collision(struct idmap *map, enum idmap_kind kind, uint32_t stored, struct arena *arena)
+{
+	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&map->mutex);
+	uint32_t id = stored > IDMAP_NUMBER_FIRST ? stored - IDMAP_NUMBER_FIRST : stored;
+	bool may_have_name = idmap_is_hash(stored) || idmap_includes(&map->ranges, id);
+	const struct named_account *account = may_have_name ? idmap_find_locked(map, kind, id) : NULL;
+	if (account == NULL || account->twin == NULL)
+		return NULL;
+	return arena_format(
+	    arena,
+	    "the names %s (%u) and %s (%u) in /etc/%s have the same hash, so both are locked out of their "
+	    "files; rename or remove one of them",
+	    account->twin->name, account->twin->id, account->name, account->id, idmap_files[kind]);
 }
 
 const char *idmap_name(struct idmap *map, enum idmap_kind kind, uint32_t local, struct arena *arena)
@@ -265,7 +280,7 @@ uint32_t idmap_stored(void *argument, enum idmap_kind kind, uint32_t id)
 	if (!idmap_includes(&map->ranges, id))
 		return id;
 	const struct named_account *account = idmap_find_locked(map, kind, id);
-	if (!map->accounts[kind].is_loaded || (account != NULL && account->collides))
+	if (!map->accounts[kind].is_loaded || (account != NULL && account->twin != NULL))
 		return IDMAP_NUMBER_FIRST + id; /* No machine translates this back to an account. */
 	return account != NULL ? account->hash : id;
 }
@@ -280,7 +295,7 @@ uint32_t idmap_local(void *argument, enum idmap_kind kind, uint32_t id)
 		return id;
 	const struct named_account *account = idmap_find_locked(map, kind, id);
 	if (idmap_is_hash(id))
-		return account != NULL && !account->collides ? account->id : id;
+		return account != NULL && account->twin == NULL ? account->id : id;
 	return account != NULL || !map->accounts[kind].is_loaded ? IDMAP_NUMBER_FIRST + id : id;
 }
 

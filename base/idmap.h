@@ -37,7 +37,6 @@ enum {
 	IDMAP_RANGES_MAX = 16,
 	IDMAP_TEXT_BYTES = 256,
 };
-#define IDMAP_SYSTEM_IDS "1-999"
 #define IDMAP_ALL_IDS "1-999999"
 #define IDMAP_RANGES_RULE "expected up to 16 ranges of ids between 1 and 999999, such as 1-998,1000-1999"
 
@@ -53,6 +52,8 @@ struct idmap_ranges {
 };
 /* The empty text has no ranges. ERR_INVALID. */
 enum err idmap_parse(const char *text, struct idmap_ranges *ret_ranges) MUST_USE;
+/* The value of an option: "names" for all ids, "numbers" for none, or ranges. ERR_INVALID. */
+enum err idmap_parse_option(const char *text, struct idmap_ranges *ret_ranges) MUST_USE;
 bool idmap_includes(const struct idmap_ranges *ranges, uint32_t id);
 
 /* One account file, as it was last read. */
@@ -63,7 +64,6 @@ struct idmap_accounts {
 	uint64_t checked_ns;
 	uint32_t checksum;
 	bool is_loaded, is_settled; /* Settled: any later change will show in its status. */
-	const char *collision;      /* Describes one, or is NULL. */
 };
 
 struct idmap {
@@ -88,8 +88,10 @@ struct idmap_ranges idmap_ranges(struct idmap *map);
 uint32_t idmap_checksum(struct idmap *map);
 /* Whether the account files can be used, also for a map without ranges. */
 bool idmap_has_files(const struct idmap *map);
-/* Says why accounts are locked out, and what to do. NULL if none are. */
+/* Says why all accounts may be locked out, and what to do. NULL if the account files can be used. */
 const char *idmap_problem(struct idmap *map, struct arena *arena);
+/* The same for a stored id that may mean an account whose name collides with another one here. NULL if it does not. */
+const char *idmap_collision(struct idmap *map, enum idmap_kind kind, uint32_t stored, struct arena *arena);
 
 uint32_t idmap_hash(struct bytes name);
 bool idmap_is_hash(uint32_t id);

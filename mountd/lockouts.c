@@ -92,6 +92,9 @@ static const char *lockouts_explain(struct lockouts *lockouts, enum idmap_kind k
 	const char *noun = kind == IDMAP_USER ? "user" : "group";
 	if (id == 0 || (kind == IDMAP_GROUP && id == SYNC_ATTR_GID))
 		return NULL;
+	const char *collision = idmap_collision(&idmap_of_cluster, kind, id, arena);
+	if (collision != NULL)
+		return collision;
 	uint32_t local = idmap_local(&idmap_of_cluster, kind, id);
 	if (local > IDMAP_NUMBER_FIRST && local <= IDMAP_NUMBER_FIRST + IDMAP_ID_MAX)
 		return arena_format(

@@ -12,5 +12,5 @@ void owners_free(struct owners *owners);
 int owners_bell(const struct owners *owners);
 /* Call it then, and about once a second. Returns whether the translation has changed since the last call. */
 bool owners_review(struct owners *owners);
-/* Stores --initial-owners in a new cluster. Call it while there is a quorum. False: it has to be called again. */
+/* Stores a new cluster's setting. Call it while there is a quorum. False: it has to be called again. */
 bool owners_settle(struct owners *owners);

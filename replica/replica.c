@@ -98,6 +98,12 @@ void replica_observe(struct replica *replica, const struct kv_observer *observer
 	store_observe(replica->store, observer);
 }
 
+bool replica_founds_cluster(struct replica *replica)
+{
+	return !replica_is_observer(replica) && !replica->identity.joined &&
+	       (store_applied(replica->store) == 0 || replica->identity.is_from_etcd);
+}
+
 enum err replica_start(struct replica *replica)
 {
 	atomic_store(&replica->running, true);

@@ -78,7 +78,7 @@ OPTION(OPT_SETUP_DIR, .name = "--dir", .argument = "DIR", .type = ARG_LOCAL_DIRE
 OPTION(OPT_PRESET, .name = "--preset", .argument = "NAME", .type = ARG_TEXT, FIELD(preset),
        .help = "files: no etcd port, and a mount that survives outages")
 OPTION(OPT_OWNERS, .name = "--owners", .argument = "HOW", .type = ARG_TEXT, FIELD(owners),
-       .help = "names, numbers (the default), or ids to store by name")
+       .help = "names (the default), numbers, or ids to store by name")
 OPTION(OPT_MOUNT, .name = "--mount", .argument = "DIR", .type = ARG_LOCAL_DIRECTORY, FIELD(mount),
        .help = "the mount point (default: /etc.d)")
 OPTION(OPT_NAME, .name = "--name", .argument = "NAME", .type = ARG_MEMBER, FIELD(name),

@@ -10,7 +10,6 @@
 
 enum {
 	OWNER_WARNINGS_MAX = 20, /* A tree of home directories can have thousands of owners. */
-	OWNER_SYSTEM_END = 1000, /* The ids below this are IDMAP_SYSTEM_IDS. */
 	OWNER_NOBODY_16_BITS = 65535,
 };
 
@@ -63,7 +62,7 @@ enum cli_exit owner_list_fetch(const struct invocation *invocation, Etcfs__Contr
 static const char *owner_advise(uint32_t id, bool has_name, struct arena *arena)
 {
 	const struct idmap_ranges ranges = idmap_ranges(&idmap_of_cluster);
-	if (has_name && ranges.count == 0 && id < OWNER_SYSTEM_END)
+	if (has_name && ranges.count == 0 && id <= IDMAP_ID_MAX)
 		return "give it the same id everywhere, or run 'etcfs owners names' here";
 	if (has_name)
 		return "give it the same id everywhere, or include its ids in the ranges of 'etcfs owners names'";

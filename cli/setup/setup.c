@@ -49,10 +49,10 @@ const char *setup_data_directory(const struct setup *setup, const struct setup_n
 static enum err setup_read_owners(struct setup *setup)
 {
 	const char *text = setup->invocation->owners;
-	if (text == NULL || strcasecmp(text, "numbers") == 0)
+	if (text == NULL || strcasecmp(text, "names") == 0) /* The daemon knows whether it can use the accounts. */
 		return ERR_OK;
-	setup->owners = strcasecmp(text, "names") == 0 ? IDMAP_SYSTEM_IDS : text;
-	if (idmap_parse(setup->owners, &(struct idmap_ranges){0}) != ERR_OK)
+	setup->owners = text;
+	if (idmap_parse_option(text, &(struct idmap_ranges){0}) != ERR_OK)
 		return problem_set(&setup->problem,
 		                   "--owners must be 'names', 'numbers' or ranges of ids such as 1-998, not '%.80s'",
 		                   text);
@@ -151,15 +151,12 @@ const struct command cmd_setup = {
             "\n"
             "To create a cluster of three machines, run the first command on one of them. Copy the setup\n"
             "files to the other two, and run the second command there. Then start etcfsd on all three:\n"
-            "  etcfs setup --preset files --owners names n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3\n"
+            "  etcfs setup --preset files n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3\n"
             "  etcfs setup etcfs-n2.setup\n"
             "  systemctl enable --now --no-block etcfsd\n"
             "\n"
             "Machines that you add later inherit the preset. Without it, every local user can create files\n"
             "through the etcd port, so omit it only if you have etcd clients.\n"
-            "\n"
-            "With --owners names, a service owns its files on every machine, even if its account has a\n"
-            "different id on each (see etcfs owners --help).\n"
             "\n"
             "If FILE is -, the setup file is read from standard input, so you need not copy it:\n"
             "  ssh 10.0.0.2 etcfs setup - < etcfs-n2.setup\n"

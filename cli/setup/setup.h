@@ -33,7 +33,7 @@ struct setup {
 	struct problem problem;
 	enum cli_exit status; /* of a problem */
 	struct setup_machine machine;
-	const char *owners; /* The ranges of --owners, or NULL for numbers. */
+	const char *owners; /* The value of initial-owners, or NULL for the daemon's default. */
 	bool creates_cluster;
 	const struct setup_preset *preset; /* NULL: none */
 	const char *ca_directory;

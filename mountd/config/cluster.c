@@ -258,8 +258,10 @@ enum err cluster_make(struct option_set *set, struct config *config, struct prob
 	config->names_no_cluster = !option_is_given(set, OPTION_INITIAL_CLUSTER);
 	config->names_no_url = config->names_no_cluster && !option_is_given(set, OPTION_LISTEN_PEER_URLS) &&
 	                       !option_is_given(set, OPTION_ADVERTISE_PEER_URLS);
-	if (idmap_parse(option_text(set, OPTION_INITIAL_OWNERS) ?: "", &config->initial_owners) != ERR_OK)
-		return problem_set(ret_problem, "%s: " IDMAP_RANGES_RULE, option_origin(set, OPTION_INITIAL_OWNERS));
+	config->has_initial_owners = option_is_given(set, OPTION_INITIAL_OWNERS);
+	if (idmap_parse_option(option_text(set, OPTION_INITIAL_OWNERS) ?: "names", &config->initial_owners) != ERR_OK)
+		return problem_set(ret_problem, "%s: " IDMAP_RANGES_RULE ", or 'names' or 'numbers'",
+		                   option_origin(set, OPTION_INITIAL_OWNERS));
 	config->cluster_token = option_text(set, OPTION_INITIAL_CLUSTER_TOKEN);
 	config->allows_plain_peers = !listen.tls || option_is_true(set, OPTION_ALLOW_PLAIN_PEERS);
 	config->listen_peer_url = peers_url(&listen, &set->arena);

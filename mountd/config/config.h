@@ -39,10 +39,11 @@ struct config {
 	bool names_no_cluster, names_no_url; /* as in struct replica_options */
 	const char *cluster_token;
 	struct idmap_ranges initial_owners;
-	bool must_exist;                /* --initial-cluster-state=existing */
-	bool cluster_exists;            /* the same, with other members: see struct replica_options */
-	const char *join_url;           /* NULL: the node does not join; otherwise initial_cluster has only this node */
-	const char *replace;            /* the member to replace, or NULL */
+	bool has_initial_owners; /* False: they are the default, which mountd/owners.c applies only where it fits. */
+	bool must_exist;         /* --initial-cluster-state=existing */
+	bool cluster_exists;     /* the same, with other members: see struct replica_options */
+	const char *join_url;    /* NULL: the node does not join; otherwise initial_cluster has only this node */
+	const char *replace;     /* the member to replace, or NULL */
 	struct replica_restore restore; /* file NULL: none */
 	bool restore_is_in_file;
 	uint32_t voters_max;

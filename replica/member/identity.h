@@ -34,6 +34,7 @@ struct identity {
 	bool removed;               /* the member was removed from the cluster for good */
 	bool names_no_cluster;      /* derived identities only: no option can contradict the stored cluster */
 	bool cluster_exists;        /* derived identities only: see struct replica_options */
+	bool is_from_etcd;          /* Not stored: this start has restored a snapshot of etcd. */
 	const char *name;           /* of this member */
 	struct kv_member *members;  /* the cluster's initial members, ascending by id; for a joiner: without itself */
 	struct kv_member *contacts; /* for a joiner: the members when it was admitted */

@@ -159,8 +159,8 @@ static enum err restore_open(const struct replica_options *options, const struct
 	return backup_fetch(&server, options->data_directory, listener, ret_backup, problem);
 }
 
-static enum err restore_read(const struct replica_options *options, const struct identity *identity,
-                             const char *directory, struct load_place *ret_place, struct problem *problem)
+static enum err restore_read(const struct replica_options *options, struct identity *identity, const char *directory,
+                             struct load_place *ret_place, struct problem *problem)
 {
 	struct restore restore = {.options = options, .told_ns = clock_steady_ns()};
 	const struct backup_listener listener = {.heard = restore_heard, .argument = &restore};
@@ -178,6 +178,7 @@ static enum err restore_read(const struct replica_options *options, const struct
 	enum err err = restore_open(options, &listener, &backup, problem);
 	if (err != ERR_OK)
 		return err;
+	identity->is_from_etcd = backup_about(backup)->kind == BACKUP_ETCD;
 	err = restore_readers(options, backup, &arena, &load, problem);
 	load.config_payload = restore_configuration(&load, &arena);
 	if (err == ERR_OK)

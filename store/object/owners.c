@@ -4,13 +4,22 @@
 #include "store/object/acl.h"
 #include "store/object/xattr.h"
 
-static const char *owners_text(const struct kv_record *record, struct bytes name, struct arena *arena)
+static bool owners_find_text(const struct kv_record *record, struct bytes name, struct bytes *ret_text)
 {
 	struct attr attr;
+	return record->attr.size != 0 && attr_decode(record->attr, &attr) == ERR_OK &&
+	       xattr_find(attr.xattrs, name, ret_text) == ERR_OK;
+}
+
+static const char *owners_text(const struct kv_record *record, struct bytes name, struct arena *arena)
+{
 	struct bytes text;
-	bool has = record->attr.size != 0 && attr_decode(record->attr, &attr) == ERR_OK &&
-	           xattr_find(attr.xattrs, name, &text) == ERR_OK;
-	return has ? arena_dup_string(arena, text) : "";
+	return owners_find_text(record, name, &text) ? arena_dup_string(arena, text) : "";
+}
+
+bool owners_have_setting(const struct kv_record *record)
+{
+	return owners_find_text(record, OWNERS_XATTR, &(struct bytes){0});
 }
 
 const char *owners_ranges(const struct kv_record *record, struct arena *arena)

@@ -14,6 +14,8 @@
 #define OWNERS_XATTR BYTES_LITERAL("trusted.etcfs.owners")
 #define OWNERS_CONVERTER_XATTR BYTES_LITERAL("trusted.etcfs.converter")
 
+/* False until the cluster's founder or `etcfs owners` has chosen between names and numbers. */
+bool owners_have_setting(const struct kv_record *record);
 /* The ranges in the record at OWNERS_KEY, in the arena. They are empty if owners are stored as numbers. */
 const char *owners_ranges(const struct kv_record *record, struct arena *arena);
 /* The name of the member on which an unfinished conversion was started, or an empty string. */

@@ -130,7 +130,7 @@ enum err owners_plan_setting(struct owners_walk *walk, const char *ranges, const
 	enum err err = kv_look(walk->view, OWNERS_KEY, walk->arena, &record);
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return err;
-	if (strcmp(owners_ranges(&record, walk->arena), ranges) == 0 &&
+	if (owners_have_setting(&record) && strcmp(owners_ranges(&record, walk->arena), ranges) == 0 &&
 	    strcmp(owners_converter(&record, walk->arena), converter) == 0)
 		return ERR_OK;
 	TRY(xattr_edit(BYTES_NONE, OWNERS_XATTR, bytes_of_string(ranges), XATTR_SET, walk->arena, &attr.xattrs));

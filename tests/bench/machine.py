@@ -43,7 +43,7 @@ def _follow_install_guide(cluster):
         node.options["copy_to"] = node.folder / "copy"
         if "--supervise" in known:
             node.options.setdefault("reads", "available")
-        if "--initial-owners" in known:
+        if "For system accounts, use 1-999" in known:  # Later releases store names by default.
             node.options["initial_owners"] = "1-999"
 
 

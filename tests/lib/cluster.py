@@ -92,7 +92,7 @@ class Node:
         self.data, self.mount, self.log = folder / "data", folder / "mnt", folder / "log"
         self.peer_port, self.client_port = ports.take(), ports.take()
         self.mount.mkdir(parents=True)
-        self.program = BUILDDIR / "etcfsd"
+        self.program, self.is_new, self._ready_before = BUILDDIR / "etcfsd", False, 0
         self.process, self.prefix = None, ["setpriv", "--pdeathsig", "KILL"]
         if not is_sanitized():
             self.prefix += ["prlimit", f"--data={DATA_BYTES_MAX}"]
@@ -138,6 +138,7 @@ class Node:
     def start(self):
         """Starts the daemon. It ends with the calling thread in any case."""
         expect(not self.is_running, f"{self.name} is already running")
+        self.is_new, self._ready_before = not (self.data / "identity").exists(), self.logged(" ready after_ms")
         with open(self.log, "a", encoding="utf-8") as log:
             self.process = subprocess.Popen([*self.prefix, *self.command()], stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=log, start_new_session=True, env=crashes.environment())
@@ -166,6 +167,9 @@ class Node:
 
     def wait_ready(self, seconds=READY_SECONDS):
         until(self.is_ready, seconds, f"{self.name} is ready")
+        if self.is_new:  # A founder stores the cluster's settings, which must not surprise a case as a new revision.
+            self.wait_logged(" ready after_ms", self._ready_before, seconds)
+            self.is_new = False
         return self
 
     def ensure_running(self):

@@ -35,7 +35,7 @@ def ask(node, path, request):
 def each_change_ends_so_that_clients_try_it_again(cluster):
     n1, n2, n3 = cluster
     ask(n1, "lease/grant", {"ID": "7", "TTL": "600"})
-    ask(n1, "kv/put", {"key": KEY})
+    cluster.revision = ask(n1, "kv/put", {"key": KEY})["header"]["revision"]
     n2.kill()
     n3.stop()
     until(lambda: "leader" not in ask(n1, "maintenance/status", {}), WAIT_SECONDS, "n1 has no leader")
@@ -49,7 +49,7 @@ def only_a_clean_stop_shortens_the_wait_for_the_vote(cluster):
     n1, n2, n3 = cluster
     cluster.start()
     expect("last_stop" in n3.log.read_text(), "n3 knows when it has stopped")
-    expect(ask(n1, "kv/range", {"key": KEY})["header"]["revision"] == "2", "none of the changes has happened")
+    expect(ask(n1, "kv/range", {"key": KEY})["header"]["revision"] == cluster.revision, "no change has happened")
     n3.kill()
     n3.start().wait_ready()
     expect(n3.log.read_text().count("last_stop") == 1, "the stop of an earlier run does not count")

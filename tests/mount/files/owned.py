@@ -77,8 +77,6 @@ class Machines(ObservedCluster):
             for at, node in enumerate(self):
                 self.install(node, self.ids[at:] + self.ids[:at])
             self.start()
-            if self.options.get("initial_owners"):
-                until(lambda: "by name" in on(self[1], "etcfs owners"), READY_SECONDS, "the cluster has the setting")
             if self.observed:
                 self.add_profile("all", *self.observed)
                 observer = self.add_observer("all", starts=False, supervise=self.options.get("supervise"))

@@ -4,11 +4,12 @@
 
 import os
 import re
+from concurrent.futures import ThreadPoolExecutor
 
 from lib import restarts
-from lib.cluster import READY_SECONDS
+from lib.cluster import READY_SECONDS, is_mounted
 from lib.harness import errno_of, expect, load, until
-from lib.runner import Group, run_groups
+from lib.runner import Group, after, run_groups
 from owned import NAMES, Machines, add_account, expect_readers, on, remove_account, share_mounts, user
 from test_permissions import allowed, gateway, succeeds
 
@@ -158,18 +159,44 @@ def an_import_warns_of_every_owner_that_stays_a_number(site):
 
 def _expect_locked_out(node, path, warning):
     expect_readers(node, path, [])
-    expect(warning in node.etcfs("status"), f"the status says that {warning}")
+    until(lambda: warning in node.etcfs("status"), READY_SECONDS, f"the status says that {warning}")
     until(lambda: "options" in node.etcfs("health", status=None), READY_SECONDS, "health reports it")
 
 
 def colliding_names_are_locked_out_and_reported(site):
-    add_account(site[1], COLLIDING[0], 130)
-    _secret(site[1], "collision", f"chown {COLLIDING[0]}")
+    node = site[1]
+    add_account(node, COLLIDING[0], 130)
+    _secret(node, "collision", f"chown {COLLIDING[0]}")
     site.expect_readers("app/collision", COLLIDING[0])
-    add_account(site[1], COLLIDING[1], 131)
-    _expect_locked_out(site[1], "app/collision", "have the same hash")
-    remove_account(site[1], COLLIDING[1])
+    add_account(node, COLLIDING[1], 131)
+    _expect_locked_out(node, "app/collision", "have the same hash")
+    expect("have the same hash" in on(node, "etcfs owners"), "the list warns")
+    expect("have the same hash" in on(node, "etcfs owners names --yes", status=1), "a conversion is refused")
+    remove_account(node, COLLIDING[1])
     site.expect_readers("app/collision", COLLIDING[0])
+
+
+@after(colliding_names_are_locked_out_and_reported)
+def colliding_names_without_files_disturb_nobody(site):
+    node = site[1]
+    add_account(node, COLLIDING[1], 131)
+    _expect_findings(site, "options: n1 locks an owner out")
+    _secret(node, "collision", "chown bind")
+    site.expect_readers("app/collision", "bind")
+    until(lambda: "same hash" not in node.etcfs("status"), READY_SECONDS, "the warning ends")
+    _expect_findings(site)
+    expect("same hash" not in on(node, "etcfs owners; etcfs owners names --yes"), "the commands do not mind")
+    on(node, f"chown {COLLIDING[1]} app/collision")
+    _expect_locked_out(node, "app/collision", "have the same hash")
+    on(node, "rm app/collision")
+
+
+def people_go_by_name_too(site):
+    for node, names in (site[1], ("anna", "bert")), (site[2], ("bert", "anna")):
+        for number, name in enumerate(names, 1000):
+            add_account(node, name, number)
+    _secret(site[1], "diary", "chown anna:anna")
+    site.expect_readers("app/diary", "anna")
 
 
 def account_files_on_the_mount_grant_nothing(site):
@@ -184,15 +211,69 @@ def account_files_on_the_mount_grant_nothing(site):
         _expect_locked_out(node, path, "cannot be used")
 
 
-def the_initial_setting_does_not_lock_out_existing_owners(site):
-    node = site[1]
-    _secret(node, "key", "chown bind")
+def _start(node, options):
+    node.options.update(options)
+    before = node.logged(" ready after_ms")
+    node.start().wait_logged(" ready after_ms", before)
+
+
+def _found(node, **options):
+    """Starts a new cluster on the machine."""
     node.stop()
-    node.options["initial_owners"] = "1-999"
-    node.ensure_running()
-    until(lambda: "--initial-owners was ignored" in node.etcfs("status", status=None), READY_SECONDS,
-          "the status explains it")
+    node.forget()
+    _start(node, options)
+
+
+def _restart(node, **options):
+    """Returns the setting after the next daemon has had its chance to store one."""
+    node.stop()
+    _start(node, options)
+    return node.etcfs("owners").splitlines()[0]
+
+
+def the_first_file_of_a_cluster_already_has_a_name(site):
+    """The request waits on the mount until there is a quorum, and so arrives before the setting is stored."""
+    for node in site[2], site[1]:
+        node.stop()
+        node.forget()
+        node.options.update(initial_cluster=f"{site[1].peer},{site[2].peer}", join=None, copy_to=None)
+    node = site[1].start()
+    until(lambda: is_mounted(node.mount), READY_SECONDS, "the mount is there")
+    with ThreadPoolExecutor() as pool:
+        written = pool.submit(on, node, "install -m 600 -o bind /etc/group early; install -o 4711 /etc/group unnamed")
+        site.start()
+        written.result()
+    expect(on(site[2], "stat -c %U early") == "bind\n", "the other machine shows the same owner")
+
+
+def a_founder_without_its_hosts_accounts_chooses_numbers(site):
+    node, prefix = site[1], site[1].prefix
+    node.prefix = ["env", "ETCFSD_IN_IMAGE=1", *prefix]
+    _found(node)
+    node.prefix = prefix
+    expect("as numbers" in _restart(node), "a daemon on the host does not change that")
+
+
+def an_existing_cluster_keeps_its_numbers(site):
+    """Like a cluster of 0.8.0, one that began without a mount has no setting."""
+    node = site[1]
+    _found(node, mount=None)
+    expect("as numbers" in _restart(node, mount=node.mount), "the default is only for a new cluster")
+    _secret(node, "key", "chown bind")
+    expect("as numbers" in _restart(node) and "owners" not in node.etcfs("status"), "nothing is reported")
+    expect("as numbers" in _restart(node, initial_owners="names"), "the option does not lock out existing owners")
+    expect("--initial-owners was ignored" in node.etcfs("status"), "the status explains it")
     expect_readers(node, "app/key", ["bind"])
+    node.options["initial_owners"] = None
+
+
+def a_move_from_etcd_begins_with_names(site):
+    node = site[1]
+    _found(node, mount=None)
+    for kind, words, wanted in ("ours", [], "as numbers"), ("etcd", ["--etcd"], "by name"):
+        node.etcfs("backup", *words, node.folder / kind)
+        _found(node, mount=node.mount, restore=node.folder / kind)
+        expect(wanted in _restart(node, restore=None), f"after a restore of {kind}, owners are stored {wanted}")
 
 
 if __name__ == "__main__":
@@ -200,9 +281,14 @@ if __name__ == "__main__":
                      a_service_creates_files_under_its_name, a_service_that_reads_its_unsaved_file_is_still_its_creator,
                      trees_and_backups_keep_the_names, a_missing_name_survives_an_edit_and_works_once_it_exists,
                      a_container_keeps_an_id_outside_the_ranges, an_account_outside_the_ranges_is_reported,
-                     an_import_warns_of_every_owner_that_stays_a_number, colliding_names_are_locked_out_and_reported),
-               Group(Machines(2, initial_owners="1-999"), a_name_that_a_user_namespace_lacks_is_reported),
-               Group(Machines(1, initial_owners="1-999"), account_files_on_the_mount_grant_nothing),
-               Group(Machines(1), the_initial_setting_does_not_lock_out_existing_owners),
+                     an_import_warns_of_every_owner_that_stays_a_number, colliding_names_are_locked_out_and_reported,
+                     colliding_names_without_files_disturb_nobody),
+               Group(Machines(2), people_go_by_name_too),
+               Group(Machines(2), the_first_file_of_a_cluster_already_has_a_name),
+               Group(Machines(2), a_name_that_a_user_namespace_lacks_is_reported),
+               Group(Machines(1), account_files_on_the_mount_grant_nothing),
+               Group(Machines(1), a_founder_without_its_hosts_accounts_chooses_numbers,
+                     an_existing_cluster_keeps_its_numbers, a_move_from_etcd_begins_with_names),
                needs=["useradd", "setfacl", "curl"], prepare=share_mounts,
-               essential=[every_way_agrees_on_every_machine, a_missing_name_survives_an_edit_and_works_once_it_exists])
+               essential=[every_way_agrees_on_every_machine, a_missing_name_survives_an_edit_and_works_once_it_exists,
+                          people_go_by_name_too])

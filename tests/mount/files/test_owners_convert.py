@@ -111,16 +111,16 @@ def the_setting_survives_a_recovery_and_a_backup(site):
     expect_readers(two.wait_ready(), "key", ["bind"])
     two.stop()
     two.forget()
-    two.options.update(join=None, initial_owners=None, listen_peer_urls=two.peer_url,
+    two.options.update(join=None, listen_peer_urls=two.peer_url,
                        restore=one.folder / "backup")
     expect_readers(two.ensure_running(), "key", ["bind"])
 
 
 if __name__ == "__main__":
-    run_groups(Group(Machines(2, ["/app"]), a_numeric_cluster_warns_about_service_accounts,
+    run_groups(Group(Machines(2, ["/app"], initial_owners="numbers"), a_numeric_cluster_warns_about_service_accounts,
                      a_conversion_asks_and_then_repairs_the_other_machines, going_back_keeps_a_converted_owner,
                      a_deleted_file_comes_back_with_a_warning, going_back_restores_a_number_that_no_account_has,
                      names_are_converted_back_to_the_numbers_of_one_machine),
-               Group(Machines(2), an_interrupted_conversion_can_be_repeated),
-               Group(Machines(2, initial_owners="1-999"), the_setting_survives_a_recovery_and_a_backup),
+               Group(Machines(2, initial_owners="numbers"), an_interrupted_conversion_can_be_repeated),
+               Group(Machines(2), the_setting_survives_a_recovery_and_a_backup),
                needs=["useradd"], prepare=share_mounts)

@@ -27,7 +27,7 @@ static void begin_with(const char *users)
 {
 	save_users(users);
 	idmap_configure(&map, "");
-	idmap_configure(&map, IDMAP_SYSTEM_IDS);
+	idmap_configure(&map, "1-999");
 }
 
 static void assert_pair(uint32_t local, uint32_t stored)

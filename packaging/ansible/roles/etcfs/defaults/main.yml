@@ -15,7 +15,7 @@
 # The preset of `etcfs setup`. Set it to "files" unless programs on the hosts need the etcd API.
 etcfs_preset: ""
 
-# How a new cluster stores owners: "names", or ranges of ids. To convert an existing one, run `etcfs owners names`.
+# A new cluster stores owners by name, unless this is "numbers" or ranges of ids. Later, use `etcfs owners`.
 etcfs_owners: ""
 # Each profile and its paths. Set this for all hosts.
 etcfs_profiles: {}
