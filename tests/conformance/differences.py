@@ -5,9 +5,13 @@ The key is the name of the case's function. A path is the number of the step (fr
 reason that begins with "fixed" names a fault of etcd that etcfs does not have.
 """
 
+import re
+from pathlib import Path
 from typing import Any, NamedTuple
 
 from lib.etcd.compare import ABSENT, ANSWER, ANY
+
+RELEASE = re.search(r"AC_INIT\(\[etcfs], \[([^]]+)", (Path(__file__).parents[2] / "configure.ac").read_text())[1]
 
 
 class Difference(NamedTuple):
@@ -189,7 +193,7 @@ DIFFERENCES.update(
             (0, 1, 2), (".type", TEXT, JSON), (".text", '{"health":"true"}', ABSENT),
             (".message", ABSENT, {"health": "true", "reason": ""}))),
         *of(VERSION, ("4.message.etcdserver", "3.4.23", "3.6.11"), ("4.message.etcdcluster", "3.4.0", "3.6.0"),
-            ("4.message.storage", ABSENT, "3.6.0"), ("4.message.etcfs", ABSENT, "0.8.0"))],
+            ("4.message.storage", ABSENT, "3.6.0"), ("4.message.etcfs", ABSENT, RELEASE))],
     what_is_no_json=of(
         NULL, ("3.message.message", "etcdserver: key is not provided", "not understood"),
         ("3.message.error", "etcdserver: key is not provided", "not understood")),
