@@ -39,8 +39,8 @@ def _row(machine, key="/app"):
 
 
 def _wait_row(machine, state, cause, key="/app"):
-    until(lambda: ((row := _row(machine, key))["state"], row["cause"]) == (state, cause), ARRIVAL_SECONDS,
-          f"{key} is {state} because of {cause}")
+    return until(lambda: ((row := _row(machine, key))["state"], row["cause"]) == (state, cause) and row,
+                 ARRIVAL_SECONDS, f"{key} is {state} because of {cause}")
 
 
 def _wait_logged(machine, text, count=1):
@@ -180,8 +180,7 @@ def a_standby_neither_passes_nor_fails(site):
             _set_unit(a, **{name: usual})
             _wait_row(a, "standby", "standby")
         _set_unit(a, **{"failed-db": ""})
-        _wait_row(a, "check_failed", "test-failing")
-        row = _row(a)
+        row = _wait_row(a, "check_failed", "test-failing")
         expect(row["revision"] == row["target"] and "has the files" in row["reason"], f"it says what is known: {row}")
         expect("already failing" in _remedies(site)["check_failed"], "and so does health")
 
