@@ -225,6 +225,8 @@ static enum err cluster_join(struct option_set *set, const struct url *advertise
 		                   option_origin(set, OPTION_JOIN), text, own);
 	config->join_url = text;
 	config->replace = option_text(set, OPTION_REPLACE);
+	config->join_is_in_file = set->values[OPTION_JOIN].source == OPTION_FROM_FILE;
+	config->replace_is_in_file = set->values[OPTION_REPLACE].source == OPTION_FROM_FILE;
 	return ERR_OK;
 }
 

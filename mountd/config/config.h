@@ -45,7 +45,7 @@ struct config {
 	const char *join_url;    /* NULL: the node does not join; otherwise initial_cluster has only this node */
 	const char *replace;     /* the member to replace, or NULL */
 	struct replica_restore restore; /* file NULL: none */
-	bool restore_is_in_file;
+	bool join_is_in_file, replace_is_in_file, restore_is_in_file;
 	uint32_t voters_max;
 	const char *listen_peer_url; /* of an observer: "" */
 	struct tls_options peer_tls; /* without a cert_file, this node speaks no TLS to others */

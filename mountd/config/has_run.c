@@ -53,27 +53,37 @@ const char *has_run_path(const struct config *config, struct arena *arena)
 	return NULL;
 }
 
-/* A `restore` line usually stays in the configuration file. It has done its work, and must not bring back an old backup
- * whenever the disk is missing. */
-static const char *has_run_standing_restore(const struct config *config)
+/* The lines `restore`, `join` and `replace` usually stay in the configuration file. They have done their work, and must
+ * not bring back an old backup, or make the member replace itself, whenever the disk is missing. */
+static ProtobufCBinaryData has_run_standing(const char *value, bool is_in_file)
 {
-	return config->restore.file != NULL && config->restore_is_in_file ? config->restore.file : "";
+	return proto_data(bytes_of_string(value != NULL && is_in_file ? value : ""));
+}
+
+static bool has_run_is_new_order(const char *value, bool is_in_file, ProtobufCBinaryData standing)
+{
+	return value != NULL && (!is_in_file || !bytes_equal(proto_bytes(standing), bytes_of_string(value)));
+}
+
+static bool has_run_has_order(const struct config *config)
+{
+	return config->restore.file != NULL || config->join_url != NULL;
 }
 
 static bool has_run_forbids(const struct config *config, struct bytes packed)
 {
 	Config__HasRun *mark = config__has_run__unpack(NULL, packed.size, packed.data);
 	if (mark == NULL)
-		return config->restore.file == NULL;
+		return !has_run_has_order(config);
 	bool is_ours = mark->name[0] == '\0' || strcmp(mark->name, config->name) == 0;
-	bool is_told_to_restore = config->restore.file != NULL &&
-	                          (!config->restore_is_in_file ||
-	                           !bytes_equal(proto_bytes(mark->restore), bytes_of_string(config->restore.file)));
+	bool is_told = has_run_is_new_order(config->restore.file, config->restore_is_in_file, mark->restore) ||
+	               has_run_is_new_order(config->join_url, config->join_is_in_file, mark->join) ||
+	               has_run_is_new_order(config->replace, config->replace_is_in_file, mark->replace);
 	config__has_run__free_unpacked(mark, NULL);
-	return is_ours && !is_told_to_restore;
+	return is_ours && !is_told;
 }
 
-/* What shows that the node has run, and must be removed before it may found a cluster. NULL: there is nothing. */
+/* What shows that the node has run, and must be removed before it may start empty. NULL: there is nothing. */
 static const char *has_run_evidence(const struct config *config, struct arena *arena)
 {
 	struct bytes packed = BYTES_NONE;
@@ -85,26 +95,27 @@ static const char *has_run_evidence(const struct config *config, struct arena *a
 	bool has_only_flags = config->certificates == NULL && config->config_file == NULL;
 	bool has_copy = config->copy_directory != NULL &&
 	                access(arena_format(arena, "%s/files", config->copy_directory), F_OK) == 0;
-	return has_only_flags && has_copy && config->restore.file == NULL ? config->copy_directory : NULL;
+	return has_only_flags && has_copy && !has_run_has_order(config) ? config->copy_directory : NULL;
 }
 
 enum err has_run_check(const struct config *config, struct problem *ret_problem)
 {
 	AUTO_ARENA struct arena arena = {0};
-	if (config->is_observer || config->join_url != NULL || config->cluster_exists ||
-	    config_holds_node(config->data_directory))
+	if (config->is_observer || config->cluster_exists || config_holds_node(config->data_directory))
 		return ERR_OK;
 	if (access(arena_format(&arena, "%s/store", config->data_directory), F_OK) == 0)
 		return ERR_OK; /* The directory is damaged, and opening it gives the better message. */
 	const char *evidence = has_run_evidence(config, &arena);
 	if (evidence == NULL)
 		return ERR_OK;
-	return problem_of(
-	    ERR_NOT_FOUND, ret_problem,
-	    "this node has run before, but --data-dir %s has no data; mount its disk. If the data is lost, "
-	    "replace this member or restore a backup (see docs/recovery.md). To %s instead, remove %s",
-	    config->data_directory,
-	    config->restore.file != NULL ? "repeat the last restore" : "start a new, empty cluster", evidence);
+	const char *plan = config->restore.file != NULL ? "repeat the last restore"
+	                   : config->join_url != NULL   ? "join the cluster again"
+	                                                : "start a new, empty cluster";
+	return problem_of(ERR_NOT_FOUND, ret_problem,
+	                  "this node has run before, but its data directory %s has no data; mount its disk. If the "
+	                  "data is lost, replace this member or restore a backup (see docs/recovery.md). To %s "
+	                  "instead, remove %s",
+	                  config->data_directory, plan, evidence);
 }
 
 void has_run_record(const struct config *config)
@@ -115,7 +126,9 @@ void has_run_record(const struct config *config)
 		return;
 	Config__HasRun mark = CONFIG__HAS_RUN__INIT;
 	mark.name = (char *)config->name;
-	mark.restore = proto_data(bytes_of_string(has_run_standing_restore(config)));
+	mark.restore = has_run_standing(config->restore.file, config->restore_is_in_file);
+	mark.join = has_run_standing(config->join_url, config->join_is_in_file);
+	mark.replace = has_run_standing(config->replace, config->replace_is_in_file);
 	uint8_t *room = arena_take(&arena, config__has_run__get_packed_size(&mark));
 	struct bytes packed = bytes_of(room, config__has_run__pack(&mark, room)), before;
 	if (file_read(path, HAS_RUN_BYTES_MAX, &arena, &before) == ERR_OK && bytes_equal(before, packed))

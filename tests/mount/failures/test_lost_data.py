@@ -92,6 +92,22 @@ def a_restore_line_that_was_left_in_the_file_does_not_count(cluster):
         node.stop()
 
 
+def join_and_replace_lines_that_were_left_in_the_file_do_not_count(cluster):
+    file, join = cluster.folder / "etcfsd.conf", f"join = {cluster[1].peer_url}\n"
+    save(file, join)
+    node = cluster.join(cluster[1], join=None, config_file=file).wait_ready()
+    node.stop()
+    with _without_disk(node):
+        _expect_refused(node)
+    shutil.rmtree(node.data)
+    save(file, f"{join}replace = {node.name}\n")
+    member = node.start().wait_ready().status()["member_id"]
+    node.stop()
+    with _without_disk(node):
+        _expect_refused(node)
+    expect(node.start().wait_ready().status()["member_id"] == member, "it has not replaced itself")
+
+
 def members_that_all_lack_their_disks_found_no_new_cluster(cluster):
     for node in cluster:
         node.stop()
@@ -105,4 +121,5 @@ if __name__ == "__main__":
                Group(Cluster(1, starts=False), the_local_copy_is_kept_even_if_the_mark_was_on_the_missing_disk),
                Group(ObservedCluster(1, starts=False), the_mark_is_with_the_certificates),
                Group(Cluster(1, starts=False), a_restore_line_that_was_left_in_the_file_does_not_count),
+               Group(Cluster(1), join_and_replace_lines_that_were_left_in_the_file_do_not_count),
                Group(Cluster(3), members_that_all_lack_their_disks_found_no_new_cluster))
