@@ -233,6 +233,8 @@ static void stats_agree(struct kv_view *view, struct model *model)
 	for (size_t i = 0; i < now->count; i++) {
 		const struct model_key *key = &now->keys[i];
 		size += (int64_t)(strlen(key->name) + model_value_size(key->value) + key->has_attr);
+		for (size_t at = 0; fixture_version >= KV_CLUSTER_SAFE && key->name[at] != '\0'; at++)
+			size += key->name[at] == '/' ? (int64_t)at + 1 : 0;
 		keys += !key->is_hidden;
 	}
 	assert_int_equal(kv_stats(view, &stats), ERR_OK);
