@@ -3,12 +3,12 @@
  * Turns etcfsd into one for the tests of the kernel's caches. FAULTY_BUG plants a fault of base/bug.h, by its name
  * below. With FAULTY_OLD_KERNEL, the daemon treats any kernel like Linux 6.1. With FAULTY_SLOW_STAT, it
  * pauses between its look at the store and its look at the stage. FAULTY_CLOCK names a file with the nanoseconds, as
- * an int64_t, that its wall clock is ahead; the file may change. With FAULTY_SHORT_INIT, INIT is that of Linux 5.15;
- * if the value is "ignored", the daemon does not keep it, like version 0.3.0. While the file that FAULTY_STALL names
- * exists, the daemon applies no entry. FAULTY_CRASH names a directory, in which a file with the name of one of the
- * moments below makes the daemon kill itself there, once; a directory does so every time. With FAULTY_NO_RESEND, the
- * kernel is not asked to repeat requests, as before Linux 6.9. FAULTY_ATTACH affects the last step of a new mount: with
- * "refused" it fails, and with "slow" the daemon learns of its success a second late.
+ * an int64_t, that its wall clock is ahead; the file may change. With FAULTY_SHORT_INIT, INIT is that of Linux 5.15.
+ * While the file that FAULTY_STALL names exists, the daemon applies no entry. FAULTY_CRASH names a directory, in which
+ * a file with the name of one of the moments below makes the daemon kill itself there, once; a directory does so every
+ * time. With FAULTY_NO_RESEND, the kernel is not asked to repeat requests, as before Linux 6.9. FAULTY_ATTACH affects
+ * the last step of a new mount: with "refused" it fails, and with "slow" the daemon learns of its success a second
+ * late.
  * FAULTY_NAMES_MAX replaces CACHED_NAMES_MAX.
  */
 #include <errno.h>
@@ -85,15 +85,14 @@ void faulty_init_asked(struct init *init, const void *request, size_t size) __as
 
 void faulty_init_asked(struct init *init, const void *request, size_t size)
 {
-	const char *cut = init->was_answered ? NULL : getenv("FAULTY_SHORT_INIT");
-	if (cut != NULL) { /* the buffer is libfuse's, which reads it next */
+	if (!init->was_answered && getenv("FAULTY_SHORT_INIT") != NULL) {
+		/* The buffer is libfuse's, which reads it next. */
 		struct fuse_init_in *in = (void *)((const struct fuse_in_header *)request + 1);
 		in->minor = FAULTY_MINOR_OF_5_15;
 		in->flags &= FUSE_INIT_EXT - 1;
 		size = sizeof(struct fuse_in_header) + offsetof(struct fuse_init_in, flags2);
 	}
-	if (cut == NULL || strcmp(cut, "ignored") != 0)
-		real_init_asked(init, request, size);
+	real_init_asked(init, request, size);
 	if (getenv("FAULTY_OLD_KERNEL") != NULL)
 		init->direct_reads = init->has_stable_names = false;
 	if (getenv("FAULTY_NO_RESEND") != NULL)

@@ -127,13 +127,12 @@ def an_old_kernel_is_reported(cluster):
 
 def open_files_survive_a_reload_before_linux_5_17(cluster):
     cluster[1].program = BUILDDIR / "tests/mount/faulty"
-    for first_daemon in ("kept", "ignored"):
-        with started(cluster, "env", f"FAULTY_SHORT_INIT={first_daemon}") as node:
-            save(node / "open", first_daemon)
-            with open(node / "open", encoding="ascii") as file:
-                restart(node)
-                restart(node)
-                expect(file.read() == first_daemon, "the file is still open")
+    with started(cluster, "env", "FAULTY_SHORT_INIT=1") as node:
+        save(node / "open", "text")
+        with open(node / "open", encoding="ascii") as file:
+            restart(node)
+            restart(node)
+            expect(file.read() == "text", "the file is still open")
     cluster[1].program = BUILDDIR / "etcfsd"
 
 
