@@ -161,7 +161,7 @@ def the_first_node_begins_no_second_cluster_with_a_new_disk(site):
     shutil.rmtree(site[1] / "var/lib/etcfs")
     (site[1] / "var/lib/etcfs/lost+found").mkdir(parents=True)
     site[1].run("systemctl start etcfsd", 1)
-    expect("contains no node data" in site[1].log_tail(), f"the log says why:\n{site[1].log_tail()}")
+    expect("has run before" in site[1].log_tail(), f"the log says why:\n{site[1].log_tail()}")
 
 
 @after(the_first_node_begins_no_second_cluster_with_a_new_disk)

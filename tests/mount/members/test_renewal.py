@@ -147,6 +147,7 @@ def a_node_that_is_alone_is_warned_of_its_host_and_its_ca(cluster):
     until(lambda: LACKS in node.status()["warning"], RELOAD_SECONDS, "the status names the host")
     expect("ca.crt: the CA CN=short expires in" in node.status()["warning"], node.status()["warning"])
     node.stop()
+    (node.options["certificates"] / "has-run").unlink()
     check(node, data_dir=cluster.folder / "new")
     node.start().wait_ready()
 
