@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/mount_table.h"
 
+#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/sysmacros.h>
@@ -153,4 +154,15 @@ const struct mount_entry *mount_table_resolve(const struct mount_table *table, c
 		mount = next;
 	}
 	return NULL;
+}
+
+/* The pattern also matches /var/lib/etcfs-copy, which `etcfs setup` configured until 0.8.0. */
+bool mount_shows_copy(const char *path)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct mount_table table = mount_table_own(&arena);
+	const struct mount_entry *mount = mount_table_resolve(&table, path);
+	return mount != NULL && strcmp(mount->mount_point, path) == 0 && !mount->is_writable &&
+	       strcmp(mount->type, MOUNT_TYPE_ETCFS) != 0 &&
+	       fnmatch("*@(/|/etcfs-)" MOUNT_COPY_NAME "/files?(.other)", mount->root, FNM_EXTMATCH) == 0;
 }

@@ -9,6 +9,7 @@
 #include "base/arena.h"
 
 #define MOUNT_TYPE_ETCFS "fuse.etcfs"
+#define MOUNT_COPY_NAME "copy" /* The local copy's directory in the data directory. */
 
 /* Any user can create a namespace with a huge table. Mounts beyond these limits are not seen. */
 enum { MOUNT_TABLE_BYTES_MAX = 8 << 20, MOUNT_TABLE_DEPTH_MAX = 32 };
@@ -37,5 +38,8 @@ struct mount_table mount_table_own(struct arena *arena);
 /* The mount in which a lookup of this absolute path would end, or NULL. */
 const struct mount_entry *mount_table_resolve(const struct mount_table *table, const char *path);
 const struct mount_entry *mount_table_find(const struct mount_table *table, int id);
+/* Whether a local copy that was in its default place is mounted at this absolute path, which has no symbolic links.
+ * A stopped daemon leaves it there, and it stays even if the data directory is then moved or deleted. */
+bool mount_shows_copy(const char *path);
 /* The rest of the path, which is empty or begins with a slash. NULL: it is neither the directory nor below it. */
 const char *mount_path_within(const char *path, const char *directory);

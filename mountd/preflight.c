@@ -230,7 +230,7 @@ static enum err preflight_files(const struct preflight *preflight)
 {
 	const struct config *config = preflight->config;
 	enum err err = preflight_path(preflight, "--data-dir", config->data_directory, S_IFDIR);
-	if (err == ERR_OK)
+	if (err == ERR_OK && (!config->copy_is_in_data || access(config->data_directory, F_OK) == 0))
 		err = preflight_path(preflight, "--copy-to", config->copy_directory, S_IFDIR);
 	if (err == ERR_OK && config->audit_journal == NULL)
 		err = preflight_path(preflight, "--audit-log", config->audit_log, 0);
@@ -317,8 +317,7 @@ static enum err preflight_mount(const struct preflight *preflight)
 		return problem_set(preflight->problem,
 		                   "--mount: cannot access %s (%s); check the path, or create the directory", path,
 		                   strerror(errno));
-	if (fs_mount_point_is_mounted(real) ||
-	    (config->copy_directory != NULL && copy_is_shown(config->copy_directory, path)))
+	if (fs_mount_point_is_mounted(real) || copy_is_shown(config->copy_directory, path))
 		return ERR_OK;
 	if (preflight->daemon != 0 && preflight_is_on_mount(preflight, real))
 		return problem_set(preflight->problem,

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -130,17 +131,36 @@ enum err shown_put(const struct config *config)
 	}
 	if (err != ERR_OK)
 		return err;
-	return reliance_covers_etc(config) ? shown_replace_etc(config) : shown_replace(config);
+	if (reliance_covers_etc(config))
+		return shown_replace_etc(config);
+	/* This is normal before the first start, and while the disk with the data is not mounted. */
+	if (config->copy_is_in_data && !copy_exists(config->copy_directory)) {
+		log_info("copy_missing", "directory=%s", config->copy_directory);
+		return ERR_OK;
+	}
+	return shown_replace(config);
+}
+
+/* To replace a member or restore a backup, an administrator moves the data directory away, and the copy with it.
+ * Programs keep that copy until the new node is ready. */
+static bool shown_is_moved(const struct config *config)
+{
+	struct stat status;
+	return config->copy_is_in_data && !copy_exists(config->copy_directory) && shown_is_there(config) &&
+	       stat(config->mount_point, &status) == 0 && status.st_nlink != 0;
 }
 
 bool shown_begin(const struct config *config)
 {
 	const char *point = config->mount_point;
-	if (fs_mount_point_is_mounted(point) && fs_mount_point_probe(point) != ERR_OK)
+	if (fs_mount_point_is_mounted(point) &&
+	    (config->copy_directory == NULL || fs_mount_point_probe(point) != ERR_OK))
 		return false;
 	if (reliance_covers_etc(config))
 		return shown_replace_etc(config) == ERR_OK;
-	if (copy_exists(config->copy_directory) && shown_replace(config) == ERR_OK)
+	if (config->copy_directory != NULL && copy_exists(config->copy_directory) && shown_replace(config) == ERR_OK)
+		return true;
+	if (shown_is_moved(config))
 		return true;
 	copy_hide(config->copy_directory, point);
 	return false;

@@ -17,13 +17,14 @@
 #define SHOWN_ETC_NEEDS "passwd"
 
 /* --show-copy: shows it, unless a daemon serves the mount, or the next one will continue it. Does nothing without
- * --copy-to and --mount. ERR_NOT_FOUND: there is no copy yet; ERR_MOUNT and others; logged. */
+ * a copy directory and --mount. ERR_NOT_FOUND: there is no copy yet; ERR_MOUNT and others; logged. */
 enum err shown_put(const struct config *config) MUST_USE;
 
-/* These need --copy-to and --mount. Do not call the first two while a mount waits for its next daemon. */
+/* These need --mount, and the last two a copy directory. Do not call the first two while a mount waits for its next
+ * daemon. */
 
 /* For a daemon that starts: shows the copy if there is one. Returns whether it is shown, or the machine's
- * own /etc in its place. */
+ * own /etc in its place. If the copy is off, this removes one that an earlier daemon has left at the mount point. */
 bool shown_begin(const struct config *config);
 bool shown_is_there(const struct config *config);
 /* For a daemon that stops: its unmount will uncover the copy. */

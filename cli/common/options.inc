@@ -76,7 +76,7 @@ OPTION(OPT_CERT_DIR, .name = "--dir", .argument = "DIR", .type = ARG_LOCAL_DIREC
 OPTION(OPT_SETUP_DIR, .name = "--dir", .argument = "DIR", .type = ARG_LOCAL_DIRECTORY, FIELD(directory),
        .help = "the CA directory (default: /etc/etcfs-ca)")
 OPTION(OPT_PRESET, .name = "--preset", .argument = "NAME", .type = ARG_TEXT, FIELD(preset),
-       .help = "files: no etcd port, and a mount that survives outages")
+       .help = "files: no TCP port for etcd clients")
 OPTION(OPT_OWNERS, .name = "--owners", .argument = "HOW", .type = ARG_TEXT, FIELD(owners),
        .help = "names (the default), numbers, or ids to store by name")
 OPTION(OPT_MOUNT, .name = "--mount", .argument = "DIR", .type = ARG_LOCAL_DIRECTORY, FIELD(mount),

@@ -89,8 +89,7 @@ static enum err setup_run(struct setup *setup)
 		                   invocation->ephemeral ? "--ephemeral" : "--observe");
 	TRY(setup_members_read(setup));
 	setup->status = EXIT_FAILED;
-	setup->is_read_only = setup->profile != NULL || invocation->read_only;
-	TRY(setup_preset_inherit(setup));
+	setup_preset_inherit(setup);
 	if (setup->profile != NULL)
 		return setup_add_observers(setup);
 	bool names_self = setup->self != NULL || setup->count == 0;
@@ -120,7 +119,6 @@ static enum cli_exit command_setup(const struct invocation *invocation, struct a
 		setup.ca_directory = setup_path(&setup.machine, CERT_SITE_DIRECTORY, arena);
 	if (setup_run(&setup) != ERR_OK)
 		return command_fail(setup.status, "%s", setup.problem.text);
-	setup_preset_warn(&setup);
 	if (invocation->owners != NULL && !setup.creates_cluster)
 		command_fail(
 		    EXIT_OK,
@@ -151,12 +149,12 @@ const struct command cmd_setup = {
             "\n"
             "To create a cluster of three machines, run the first command on one of them. Copy the setup\n"
             "files to the other two, and run the second command there. Then start etcfsd on all three:\n"
-            "  etcfs setup --preset files n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3\n"
+            "  etcfs setup n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3\n"
             "  etcfs setup etcfs-n2.setup\n"
             "  systemctl enable --now --no-block etcfsd\n"
             "\n"
-            "Machines that you add later inherit the preset. Without it, every local user can create files\n"
-            "through the etcd port, so omit it only if you have etcd clients.\n"
+            "With --preset files, the nodes open no TCP port for etcd clients. Machines that you add later\n"
+            "inherit that.\n"
             "\n"
             "If FILE is -, the setup file is read from standard input, so you need not copy it:\n"
             "  ssh 10.0.0.2 etcfs setup - < etcfs-n2.setup\n"

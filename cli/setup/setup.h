@@ -20,13 +20,6 @@ struct setup_member {
 
 #define SETUP_NEEDS_OBSERVER " requires --observer PROFILE, --relay PROFILE, or a setup file for an observer or relay"
 
-struct setup_preset {
-	const char *name;
-	struct setup_node settings;
-	/* Recognizes the preset in a configuration that an administrator may have edited. */
-	bool (*is_in_effect)(const struct setup_node *node);
-};
-
 struct setup {
 	const struct invocation *invocation;
 	struct arena *arena;
@@ -35,7 +28,7 @@ struct setup {
 	struct setup_machine machine;
 	const char *owners; /* The value of initial-owners, or NULL for the daemon's default. */
 	bool creates_cluster;
-	const struct setup_preset *preset; /* NULL: none */
+	bool has_preset;
 	const char *ca_directory;
 	const char *origin; /* for messages: where the setup file is read from */
 	struct setup_member members[COMMAND_ARGUMENTS_MAX];
@@ -44,7 +37,6 @@ struct setup {
 	const char *profile;          /* of --observer or --relay; NULL: the machines are members */
 	const char *upstreams;        /* for etcfsd --observe; NULL: none is known */
 	struct synced_list sync_list; /* of --sync-list, or else of the setup file */
-	bool is_read_only;            /* the machines are observers or read-only members */
 	bool changed;                 /* or would have, without --dry-run */
 };
 
@@ -98,17 +90,14 @@ enum err setup_use(struct setup *setup) MUST_USE;
 
 /* ---- setup_preset.c ---- */
 
-/* These set setup->preset: from --preset, and, without that option, from this machine's configuration or the CA. */
+/* These set setup->has_preset: from --preset, and, without that option, from this machine's configuration or the CA. */
 enum err setup_preset_read(struct setup *setup) MUST_USE;
-enum err setup_preset_inherit(struct setup *setup) MUST_USE;
+void setup_preset_inherit(struct setup *setup);
 /* Records a new cluster's preset in the CA directory. */
 enum err setup_preset_record(struct setup *setup) MUST_USE;
 void setup_preset_apply(const struct setup *setup, struct setup_node *node);
-/* These return NULL if no preset is in effect. */
-const struct setup_preset *setup_preset_of(const struct setup_node *node);
-const struct setup_preset *setup_preset_of_machine(struct setup *setup);
-/* Says on standard error what the preset gives up, or that every local user can write without it. */
-void setup_preset_warn(const struct setup *setup);
+bool setup_preset_is_in_node(const struct setup_node *node);
+bool setup_preset_is_on_machine(struct setup *setup);
 
 /* ---- setup_repeat.c ---- */
 

@@ -68,11 +68,9 @@ static void begin_tell(const struct setup *setup, const struct setup_node *node)
 		           "with the\n"
 		           "usual check and reload, and undo changes with 'etcfs restore --local'; both are published "
 		           "when the\n"
-		           "machine is back. %s If the machine is lost for\n"
-		           "good, run 'etcfs recover' on the other one. See docs/two-machines.md.\n",
-		           node->reads != NULL && strcmp(node->reads, "available") == 0
-		               ? "Until then, the mount is read-only and the etcd API is down."
-		               : "The mount and the etcd API are unavailable until then.");
+		           "machine is back. Until then, the mount is read-only and the etcd API is down. If the "
+		           "machine is\n"
+		           "lost for good, run 'etcfs recover' on the other one. See docs/two-machines.md.\n");
 }
 
 /* The configuration file is written last, so the earlier run has written all setup files. They are not written again:

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -12,6 +13,8 @@
 #include "base/file.h"
 #include "base/has_run.h"
 #include "base/key_directory.h"
+#include "base/memory.h"
+#include "base/mount_table.h"
 #include "base/path.h"
 
 #define SETUP_RECORD "setup-record"
@@ -92,15 +95,6 @@ static bool mount_is_dead(const char *path)
 	return statvfs(path, &status) != 0 && (errno == ENOTCONN || errno == ECONNABORTED);
 }
 
-/* A daemon that stops leaves its local copy at the mount point, and the next daemon with that copy replaces it. */
-static bool mount_shows_copy(const struct setup_machine *machine, const char *mount, const char *copy,
-                             struct arena *arena)
-{
-	struct stat shown, files;
-	return stat(mount, &shown) == 0 && lstat(arena_format(arena, "%s%s/files", machine->root, copy), &files) == 0 &&
-	       shown.st_dev == files.st_dev && shown.st_ino == files.st_ino;
-}
-
 const char *setup_machine_way_back(const struct setup_machine *machine, struct arena *arena)
 {
 	const char *config = setup_path(machine, machine->config_file, arena),
@@ -134,12 +128,9 @@ enum err setup_machine_check(const struct setup_machine *machine, const struct s
 		    ret_problem,
 		    "%s is a stale mount left by a daemon that has exited; run 'umount -l %s' to remove it", mount,
 		    mount);
-	bool shows_copy = mount_shows_copy(machine, mount, node->copy_directory ?: SETUP_COPY_DIRECTORY, arena);
-	if (shows_copy && node->copy_directory == NULL)
-		return problem_set(ret_problem,
-		                   "%s shows the local copy of an earlier node; run 'umount -l %s' to remove it", mount,
-		                   mount);
-	if (!shows_copy && !directory_is_empty(mount))
+	/* A daemon that stops leaves its local copy at the mount point, and the next daemon replaces it. */
+	AUTO_FREE char *real = realpath(mount, NULL);
+	if (!directory_is_empty(mount) && (real == NULL || !mount_shows_copy(real)))
 		return problem_set(ret_problem,
 		                   "the mount point %s is not an empty directory, so mounting would hide its contents; "
 		                   "choose another mount point with --mount",

@@ -68,9 +68,9 @@ enum err setup_check_repeated(struct setup *setup, const struct setup_node *node
 		TRY(setup_read_own(setup, "run this command as root", &record.node));
 	const char *difference = repeat_find_difference(setup, &record.node, node);
 	/* Success tells the operator that the preset protects this machine, so the record is not enough for that. */
-	if (difference == NULL && setup->preset != NULL && setup_preset_of_machine(setup) != setup->preset)
-		difference = arena_format(setup->arena, "--preset %s requires listen-client-urls = %s",
-		                          setup->preset->name, node->listen_client_urls);
+	if (difference == NULL && setup->has_preset && !setup_preset_is_on_machine(setup))
+		difference = arena_format(setup->arena, "--preset files requires listen-client-urls = %s",
+		                          node->listen_client_urls);
 	if (difference == NULL && !repeat_has_certificate(setup, node, &record, certificate))
 		difference = "the setup file contains a different certificate";
 	if (difference == NULL) {

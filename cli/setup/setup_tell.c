@@ -136,7 +136,7 @@ void setup_tell_start(const struct setup *setup, const char *where, bool waits)
 		            waits ? "--no-block " : "");
 	else
 		setup_print(setup, "\nThen start the daemon%s:\n  %setcfsd --config-file %s\n", where,
-		            setup->preset != NULL ? "mkdir -p " SETUP_RUNTIME_DIRECTORY " && " : "",
+		            setup->has_preset ? "mkdir -p " SETUP_RUNTIME_DIRECTORY " && " : "",
 		            setup->machine.config_file);
 }
 

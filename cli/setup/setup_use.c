@@ -55,9 +55,7 @@ static enum err use_check(struct setup *setup, struct setup_node *node)
 	if (setup->invocation->mount != NULL)
 		node->mount = setup->invocation->mount;
 	setup_preset_apply(setup, node);
-	setup->preset = setup_preset_of(node);
-	/* Only setup_reader_restrict() puts initial-cluster-state into a setup file. */
-	setup->is_read_only = node->observe != NULL || node->initial_cluster_state != NULL;
+	setup->has_preset = setup_preset_is_in_node(node);
 	return ERR_OK;
 }
 

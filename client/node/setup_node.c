@@ -37,14 +37,6 @@ static const char **setup_field(struct setup_node *node, const struct setup_row 
 	return (const char **)((char *)node + row->offset);
 }
 
-void setup_node_merge(struct setup_node *node, const struct setup_node *settings)
-{
-	struct setup_node copy = *settings;
-	for (const struct setup_row *row = setup_rows; row < setup_rows + SETUP_ROWS; row++)
-		if (*setup_field(&copy, row) != NULL)
-			*setup_field(node, row) = *setup_field(&copy, row);
-}
-
 const char *setup_node_text(const struct setup_node *node, struct arena *arena)
 {
 	struct setup_node copy = *node;

@@ -9,7 +9,6 @@
 /* The places that docs/install.md names. */
 #define SETUP_DATA_DIRECTORY "/var/lib/etcfs"
 #define SETUP_RUNTIME_DIRECTORY "/run/etcfs"
-#define SETUP_COPY_DIRECTORY "/var/lib/etcfs-copy"
 #define SETUP_MOUNT "/etc.d"
 #define SETUP_CERTIFICATES "/etc/etcfs-certificates"
 #define CERT_SITE_DIRECTORY "/etc/etcfs-ca" /* where `etcfs setup` keeps the CA */
@@ -23,14 +22,12 @@ struct setup_node {
 	const char *name, *data_directory, *mount, *certificates;
 	const char *listen_peer_url, *advertise_peer_url, *listen_client_urls;
 	const char *initial_cluster, *initial_cluster_state, *initial_owners;
-	const char *reads, *copy_directory;
+	const char *reads, *copy_directory; /* Only setup files of 0.6.0 to 0.8.0 have these. */
 	const char *join, *replace;
 	const char *observe, *listen_observer_url, *zone, *ephemeral;
 	const char *other; /* an option that is not among these, if the text that was read has one */
 };
 
-/* Sets each option that `settings` has. The strings are lent until the node is last used. */
-void setup_node_merge(struct setup_node *node, const struct setup_node *settings);
 const char *setup_node_text(const struct setup_node *node, struct arena *arena);
 /* The strings are in the arena. ERR_INVALID with the problem, which names the file. */
 enum err setup_node_read(struct bytes text, const char *file, struct arena *arena, struct setup_node *ret_node,

@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/limits.h"
+#include "base/mount_table.h"
 #include "base/name.h"
 #include "base/owner.h"
 #include "base/quantity.h"
@@ -176,6 +177,11 @@ static enum err config_mount(struct option_set *set, struct config *config, stru
 	return ERR_OK;
 }
 
+static const char *config_default_copy(const struct config *config, struct arena *arena)
+{
+	return arena_format(arena, "%s/" MOUNT_COPY_NAME, config->data_directory);
+}
+
 void config_set_directory(struct config *config, const char *data_directory, struct arena *arena)
 {
 	config->data_directory = data_directory;
@@ -186,6 +192,19 @@ void config_set_directory(struct config *config, const char *data_directory, str
 	config->key_path = arena_format(arena, "%s/tokens.key", data_directory);
 	if (config->audit_journal != NULL)
 		config->audit_log = arena_format(arena, "%s/audit.journald", data_directory);
+	if (config->copy_is_in_data)
+		config->copy_directory = config_default_copy(config, arena);
+}
+
+/* The machine's own node keeps a copy unless it is told not to. The copy is inside the data directory, so that it is
+ * encrypted, moved and erased together with the data. Only root can preserve the owners of files. */
+static void config_copy(struct option_set *set, struct config *config)
+{
+	const char *text = option_text(set, OPTION_COPY_TO), *usual = config_default_copy(config, &set->arena);
+	if (text == NULL && site_is_own_node(set) && config->mount_point != NULL && geteuid() == 0)
+		text = usual;
+	config->copy_directory = text != NULL && text[0] != '\0' ? text : NULL;
+	config->copy_is_in_data = text != NULL && strcmp(text, usual) == 0;
 }
 
 static enum err config_node(struct option_set *set, struct config *config, struct problem *problem)
@@ -210,10 +229,7 @@ static enum err config_node(struct option_set *set, struct config *config, struc
 	config->config_file = option_text(set, OPTION_CONFIG_FILE);
 	config->former_directory = option_former_text(set, OPTION_DATA_DIR);
 	config_set_directory(config, config->data_directory, &set->arena);
-	config->copy_directory = option_text(set, OPTION_COPY_TO);
-	if (config->copy_directory != NULL && config->copy_directory[0] == '\0')
-		return problem_set(problem, "%s must not be an empty string; set it to a directory",
-		                   option_origin(set, OPTION_COPY_TO));
+	config_copy(set, config);
 	TRY(config_bytes(set, OPTION_QUOTA, &config->quota_bytes, problem));
 	TRY(config_bytes(set, OPTION_MEMORY, &memory, problem));
 	if (memory < CONFIG_MEMORY_BYTES_MIN || memory > SIZE_MAX / 2)

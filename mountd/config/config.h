@@ -90,6 +90,7 @@ struct config {
 
 	enum log_level log_level;
 	const char *copy_directory; /* NULL: none */
+	bool copy_is_in_data;       /* The copy is in its default place, and moves with the data directory. */
 	const char *audit_log;      /* NULL: none */
 	const char *audit_journal;  /* the socket of the systemd journal, if it gets the audit log; or NULL */
 
@@ -153,8 +154,8 @@ enum err config_check_certificate(const struct config *config, struct problem *r
 bool config_lacks_file(const struct config *config);
 
 /* Checks that the parent of the data directory exists, that neither the mount point nor the data directory is inside
- * the other, that the audit log has a directory outside the mount, that backups and the copy go neither to the mount
- * nor to the data directory, that no key or socket is in the mount, that the data directory is not an etcd's, and that
- * an existing member has its data. With the problem: ERR_NOT_FOUND if a directory is missing, which a disk may still
- * bring; else ERR_INVALID. */
+ * the other, that the audit log has a directory outside the mount, that backups and a copy outside its default place go
+ * neither to the mount nor to the data directory, that no key or socket is in the mount, that the data directory is not
+ * an etcd's, and that an existing member has its data. With the problem: ERR_NOT_FOUND if a directory is missing, which
+ * a disk may still bring; else ERR_INVALID. */
 enum err config_check_machine(const struct config *config, struct arena *arena, struct problem *ret_problem) MUST_USE;

@@ -104,9 +104,10 @@ static const char *doubts_of_switch(struct option_set *set, enum option option)
 	for (size_t at = 0; text != NULL && at < sizeof words / sizeof *words; at++)
 		if (strcasecmp(text, words[at]) == 0)
 			return arena_format(&set->arena,
-			                    "%s: '%s' is taken as the path ./%s, not as a switch; remove the setting "
-			                    "to turn it off, or use a full path",
-			                    option_origin(set, option), text, text);
+			                    "%s: '%s' is taken as the path ./%s, not as a switch; %s to turn it off, "
+			                    "or use a full path",
+			                    option_origin(set, option), text, text,
+			                    option == OPTION_COPY_TO ? "leave the value empty" : "remove the setting");
 	return NULL;
 }
 

@@ -176,6 +176,8 @@ static enum err machine_check_copy(const struct config *config, struct arena *ar
 	if (config->copy_directory != NULL && geteuid() != 0)
 		return problem_set(problem, "--copy-to %s: only root can preserve file ownership; run etcfsd as root",
 		                   config->copy_directory);
+	if (config->copy_is_in_data)
+		return ERR_OK;
 	return machine_check_outside(config, "--copy-to", config->copy_directory, arena, problem);
 }
 

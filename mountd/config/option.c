@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/file.h"
+#include "base/log.h"
 #include "base/nearest.h"
 #include "base/setting.h"
 #include "mountd/config/foreign.h"
@@ -27,6 +28,14 @@ void option_set_init(struct option_set *set)
 void option_set_fini(struct option_set *set)
 {
 	arena_fini(&set->arena);
+}
+
+void option_note_former(const struct option_set *set)
+{
+	for (enum option option = 0; option < OPTION_COUNT; option++)
+		if (option_rows[option].section == SECTION_FORMER && option_is_given(set, option))
+			log_warn("option_ignored", "option=%s reason=\"it no longer exists\" remedy=\"remove it\"",
+			         option_rows[option].name);
 }
 
 /* ---- finding a row ---- */

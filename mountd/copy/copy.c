@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -21,6 +22,15 @@
 
 enum { COPY_NICE = 10 };
 
+/* What is waiting for the next turn, in the order of urgency. */
+enum copy_work {
+	COPY_WORK_NONE, /* The next turn only checks that the copy is still there. */
+	COPY_WORK_CLIENT_DATA,
+	COPY_WORK_FILES,
+	COPY_WORK_REPLACED, /* The trees may have a wrong state. */
+	COPY_WORK_STOP,
+};
+
 struct copy {
 	struct copy_options options;
 	struct replica *replica;
@@ -28,6 +38,7 @@ struct copy {
 	bool is_started;
 
 	/* of the thread */
+	uint64_t ended_ns, took_ns; /* When the last turn ended (0 before the first), and how long it took. */
 	struct follower follower;
 	char left_out_said[sizeof((struct left_out *)NULL)->first];
 	uint64_t left_out_said_ns;
@@ -35,40 +46,49 @@ struct copy {
 
 	pthread_mutex_t lock; /* guards the members below */
 	pthread_cond_t bell;
-	bool has_work, stops;
-	uint64_t next_ns, check_ns;
+	enum copy_work work, running; /* For the next turn, and in the present one. */
 	/* for the status and the metrics */
 	enum err failure;
 	struct trouble trouble;
 };
 
-static void copy_wake(struct copy *copy, bool *flag)
+/* The thread is woken only when it has to plan anew, because a busy store calls this thousands of times a second. */
+static void copy_wake(struct copy *copy, enum copy_work work)
 {
 	pthread_mutex_lock(&copy->lock);
-	*flag = true;
-	pthread_cond_signal(&copy->bell);
+	if (work > copy->work) {
+		copy->work = work;
+		pthread_cond_signal(&copy->bell);
+	}
 	pthread_mutex_unlock(&copy->lock);
+}
+
+/* The mount gives attributes to everything that it creates, whereas etcd's clients cannot. */
+static bool event_is_of_file(const struct kv_event *event)
+{
+	const struct kv_record *record =
+	    event->type == KV_EVENT_DELETE && event->has_prev ? &event->prev : &event->record;
+	return record->attr.size != 0;
 }
 
 static void copy_changed(void *argument, const struct kv_change *change)
 {
-	struct copy *copy = argument;
-	copy_wake(copy, &copy->has_work);
+	bool has_file = false;
+	for (size_t at = 0; at < change->event_count && !has_file; at++)
+		has_file = event_is_of_file(&change->events[at]);
+	copy_wake(argument, has_file ? COPY_WORK_FILES : COPY_WORK_CLIENT_DATA);
 }
 
 void copy_review_owners(struct copy *copy)
 {
-	copy_wake(copy, &copy->has_work);
+	copy_wake(copy, COPY_WORK_FILES);
 }
 
 static void copy_replaced(void *argument, struct kv_view *before)
 {
 	struct copy *copy = argument;
 	atomic_store(&copy->follower.is_replaced, true);
-	pthread_mutex_lock(&copy->lock);
-	copy->next_ns = 0; /* the trees may have a wrong state */
-	pthread_mutex_unlock(&copy->lock);
-	copy_wake(copy, &copy->has_work);
+	copy_wake(copy, COPY_WORK_REPLACED);
 }
 
 /* ---- log, health and metrics ---- */
@@ -157,32 +177,29 @@ static enum err copy_metrics(void *argument, struct buffer *buffer)
 
 /* ---- the thread ---- */
 
-/* Waits for work. False: the thread ends after one more turn. */
+static uint64_t copy_due_ns(const struct copy *copy)
+{
+	if (copy->ended_ns == 0 || copy->work >= COPY_WORK_REPLACED)
+		return 0;
+	uint64_t most_ms = copy->work == COPY_WORK_FILES ? COPY_PAUSE_MAX_MS : COPY_CLIENT_PAUSE_MAX_MS;
+	uint64_t pause_ms = MIN(MAX(copy->took_ns * COPY_PAUSE_FACTOR / CLOCK_NS_PER_MS, COPY_PAUSE_MS), most_ms);
+	if (copy->work == COPY_WORK_NONE)
+		pause_ms = MIN(pause_ms, COPY_PAUSE_MAX_MS) + COPY_CHECK_MS;
+	return copy->ended_ns + pause_ms * CLOCK_NS_PER_MS;
+}
+
+/* Waits for the next turn. False: the thread ends after that one. */
 static bool copy_wait(struct copy *copy)
 {
 	pthread_mutex_lock(&copy->lock);
-	for (uint64_t now_ns; !copy->stops && (now_ns = clock_steady_ns()) < copy->check_ns &&
-	                      (!copy->has_work || now_ns < copy->next_ns);)
-		wait_until(&copy->bell, &copy->lock, copy->has_work ? copy->next_ns : copy->check_ns);
-	bool stops = copy->stops;
-	copy->has_work = false;
+	copy->running = COPY_WORK_NONE;
+	while (clock_steady_ns() < copy_due_ns(copy))
+		wait_until(&copy->bell, &copy->lock, copy_due_ns(copy));
+	bool stops = copy->work == COPY_WORK_STOP;
+	copy->running = copy->work;
+	copy->work = COPY_WORK_NONE;
 	pthread_mutex_unlock(&copy->lock);
 	return !stops;
-}
-
-/* An update that took long is followed by a longer pause. */
-static void copy_plan_next(struct copy *copy, uint64_t began_ns, bool has_work)
-{
-	uint64_t now_ns = clock_steady_ns(), pause_ns = now_ns - began_ns;
-	if (pause_ns < COPY_PAUSE_MS * CLOCK_NS_PER_MS)
-		pause_ns = COPY_PAUSE_MS * CLOCK_NS_PER_MS;
-	if (pause_ns > COPY_PAUSE_MAX_MS * CLOCK_NS_PER_MS)
-		pause_ns = COPY_PAUSE_MAX_MS * CLOCK_NS_PER_MS;
-	pthread_mutex_lock(&copy->lock);
-	copy->has_work |= has_work;
-	copy->next_ns = now_ns + pause_ns;
-	copy->check_ns = copy->next_ns + COPY_CHECK_MS * CLOCK_NS_PER_MS;
-	pthread_mutex_unlock(&copy->lock);
 }
 
 static void *copy_run(void *argument)
@@ -198,7 +215,10 @@ static void *copy_run(void *argument)
 		uint64_t began_ns = clock_steady_ns();
 		enum err err = follower_turn(&copy->follower);
 		copy_say(copy, err);
-		copy_plan_next(copy, began_ns, err != ERR_OK);
+		copy->ended_ns = clock_steady_ns();
+		copy->took_ns = copy->ended_ns - began_ns;
+		if (err != ERR_OK)
+			copy_wake(copy, COPY_WORK_FILES);
 	}
 	return NULL;
 }
@@ -210,8 +230,7 @@ struct copy *copy_new(const struct copy_options *options, struct replica *replic
 	copy->replica = replica;
 	follower_init(&copy->follower, options->directory, options->root_key, replica);
 	copy->follower.label = options->label;
-	copy->has_work = true;
-	copy->check_ns = UINT64_MAX;
+	copy->follower.is_in_data = options->is_in_data;
 	pthread_mutex_init(&copy->lock, NULL);
 	wait_cond_init(&copy->bell);
 	replica_observe(replica,
@@ -231,9 +250,12 @@ void copy_stop(struct copy *copy)
 {
 	if (!copy->is_started)
 		return;
-	uint64_t patience_ns = atomic_load(&copy->follower.compares) ? 0 : COPY_STOP_MS * CLOCK_NS_PER_MS;
+	pthread_mutex_lock(&copy->lock);
+	uint64_t patience_ms = MAX(copy->work, copy->running) >= COPY_WORK_FILES ? COPY_STOP_MS : COPY_CLIENT_STOP_MS;
+	pthread_mutex_unlock(&copy->lock);
+	uint64_t patience_ns = atomic_load(&copy->follower.compares) ? 0 : patience_ms * CLOCK_NS_PER_MS;
 	atomic_store(&copy->follower.until_ns, clock_steady_ns() + patience_ns);
-	copy_wake(copy, &copy->stops);
+	copy_wake(copy, COPY_WORK_STOP);
 	pthread_join(copy->thread, NULL);
 	copy->is_started = false;
 }

@@ -20,16 +20,22 @@
 
 enum {
 	COPY_PAUSE_MS = 1000, /* at least, between two updates: changes within it are copied together */
+	/* A pause is this many times as long as the update before it, which leaves the disk and the CPU to the store.
+	 * The first limit applies if a file is waiting, and the second if only data of etcd's clients is. */
+	COPY_PAUSE_FACTOR = 30,
 	COPY_PAUSE_MAX_MS = 5000,
-	COPY_CHECK_MS = 10000, /* how often the copy is looked for without changes */
-	COPY_STOP_MS = 2000,   /* how long a stop waits for the last changes */
-	COPY_SAY_S = 60,       /* between log lines while the copy cannot be made */
+	COPY_CLIENT_PAUSE_MAX_MS = 5 * 60 * 1000,
+	COPY_CHECK_MS = 10000,     /* how often the copy is looked for without changes */
+	COPY_STOP_MS = 2000,       /* how long a stop waits for the last changes */
+	COPY_CLIENT_STOP_MS = 300, /* The same if no file is among them. Clients wait for this during a reload. */
+	COPY_SAY_S = 60,           /* between log lines while the copy cannot be made */
 };
 
 struct copy_options {
 	const char *directory;
 	const char *root_key; /* as the mount's: "" or "/a/b" */
 	const char *label;    /* the mount's SELinux context; NULL: it has none */
+	bool is_in_data;      /* The directory is in the data directory, so it must leave room for the store. */
 };
 
 struct copy;
@@ -51,7 +57,8 @@ bool copy_exists(const char *directory);
 enum err copy_open_tree(const char *directory, int *ret_tree) MUST_USE;
 /* Does DIRECTORY/files have this name? */
 bool copy_has(const char *directory, const char *name);
-/* Is a copy of this directory shown at the mount point? Do not ask while a mount there waits for its next daemon. */
+/* Is a copy of this directory, or one from the default place (mount_shows_copy()), shown at the mount point? The
+ * directory may be NULL. Do not ask while a mount there waits for its next daemon. */
 bool copy_is_shown(const char *directory, const char *mount_point);
 /* Removes it. Programs that use it can continue, but they may see parts of two revisions from then on. */
 void copy_hide(const char *directory, const char *mount_point);

@@ -14,7 +14,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "mountd/copy/flush.h"
-#include "mountd/copy/reserve.h"
+#include "mountd/copy/inode.h"
 #include "mountd/copy/update.h"
 
 /* ---- one tree ---- */
@@ -124,9 +124,17 @@ static enum err follower_update_other(struct tree_update *update, struct kv_view
 
 /* ---- one revision ---- */
 
-static enum err follower_report_skipped(struct follower *follower, enum err err)
+static enum err follower_report_misfit(struct follower *follower)
 {
-	return trouble_set(&follower->trouble, err, "its disk is low on space or inodes, so new files are skipped",
+	return trouble_set(&follower->trouble, ERR_NO_SPACE,
+	                   "its disk has too little space or too few inodes for the files",
+	                   "free up space on that disk, or set --copy-to to another directory or to an empty value");
+}
+
+static enum err follower_report_skipped(struct follower *follower)
+{
+	return trouble_set(&follower->trouble, ERR_QUOTA,
+	                   "its disk is low on space or inodes, so new files are skipped",
 	                   "free up space on that disk, or delete files from the mount");
 }
 
@@ -193,10 +201,39 @@ static void follower_note_recent(struct follower *follower, const struct keys *k
 	keys_sort(&follower->recent);
 }
 
+static struct allowance follower_measure(const struct follower *follower, const struct kv_view *view)
+{
+	return allowance_measure(follower->target.directory, follower->is_in_data ? kv_view_used_bytes(view) : 0);
+}
+
+static bool follower_is_first(const struct follower *follower)
+{
+	return faccessat(follower->target.directory, TARGET_FILES, F_OK, 0) != 0;
+}
+
+/* The unfinished tree is removed. Otherwise each attempt would add to it, until it had the room of both trees. */
+static enum err follower_drop_first(struct follower *follower, const struct kv_view *view)
+{
+	TRY(inode_remove(&(struct spot){follower->target.directory, TARGET_OTHER}, &follower->trouble));
+	follower->misfit_allowance = follower_measure(follower, view);
+	follower->misfit_store_bytes = kv_view_used_bytes(view);
+	return follower_report_misfit(follower);
+}
+
+/* After a first copy that did not fit, another attempt needs more room or fewer files. */
+static bool follower_may_fit(const struct follower *follower, const struct kv_view *view)
+{
+	if (follower->misfit_store_bytes == 0 || !follower_is_first(follower))
+		return true;
+	const struct allowance now = follower_measure(follower, view), then = follower->misfit_allowance;
+	return clock_steady_ns() >= follower->catch_up_ns && (now.bytes > then.bytes || now.inodes > then.inodes ||
+	                                                      kv_view_used_bytes(view) < follower->misfit_store_bytes);
+}
+
 static enum err follower_take_keys(struct follower *follower, struct kv_view *view, const struct keys *keys)
 {
 	int64_t revision = kv_view_revision(view);
-	struct tree_update first = {.follower = follower, .allowance = allowance_measure(follower->target.directory)};
+	struct tree_update first = {.follower = follower, .allowance = follower_measure(follower, view)};
 	if (keys != NULL)
 		follower_note_recent(follower, keys);
 	enum err err = follower_update_other(&first, view, keys);
@@ -204,8 +241,8 @@ static enum err follower_take_keys(struct follower *follower, struct kv_view *vi
 		return err;
 	uint64_t skipped = first.skipped_cost_bytes;
 	/* A first copy has no revocation to deliver, and might lack any file that the machine needs to boot. */
-	if (skipped != 0 && faccessat(follower->target.directory, TARGET_FILES, F_OK, 0) != 0)
-		return follower_report_skipped(follower, ERR_NO_SPACE);
+	if (skipped != 0 && follower_is_first(follower))
+		return follower_drop_first(follower, view);
 	if (keys == NULL || follower->skipped_cost_bytes == 0)
 		follower->skipped_cost_bytes = skipped;
 	/* The second tree gets exactly the names of the first, which is the shown one by then. */
@@ -259,7 +296,8 @@ static enum err follower_advance(struct follower *follower, struct kv_view *view
 	struct keys keys = {0};
 	int64_t revision = kv_view_revision(view);
 	if (follower->other_revision < 0)
-		return follower_compare_all(follower, view);
+		return follower_may_fit(follower, view) ? follower_compare_all(follower, view)
+		                                        : follower_report_misfit(follower);
 	if (follower->other_revision == revision) /* there was time to note it, before the history is compacted */
 		return follower->target.mark.other_revision == follower_known_revision(follower, revision)
 		           ? ERR_OK
@@ -277,14 +315,14 @@ static enum err follower_advance(struct follower *follower, struct kv_view *view
 /* Tries the skipped names again if one of them fits now, or if they may have been deleted. */
 static enum err follower_catch_up(struct follower *follower, struct kv_view *view)
 {
-	struct allowance allowance = allowance_measure(follower->target.directory);
+	struct allowance allowance = follower_measure(follower, view);
 	bool may_help = allowance_take(&allowance, follower->skipped_cost_bytes) ||
 	                follower->compared_revision != kv_view_revision(view);
 	bool is_stopping = atomic_load(&follower->until_ns) != UINT64_MAX;
 	enum err err = ERR_OK;
 	if (may_help && !is_stopping && clock_steady_ns() >= follower->catch_up_ns)
 		err = follower_compare_all(follower, view);
-	return err == ERR_OK && follower->skipped_cost_bytes != 0 ? follower_report_skipped(follower, ERR_QUOTA) : err;
+	return err == ERR_OK && follower->skipped_cost_bytes != 0 ? follower_report_skipped(follower) : err;
 }
 
 /* ---- what may be shown ---- */

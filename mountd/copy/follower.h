@@ -9,7 +9,7 @@
  * `files` is whole at any moment. After an error, the next turn begins again with step 1.
  *
  * On a disk that is nearly full, both trees skip the same new names (mountd/copy/reserve.h). These are added later, by
- * comparing all files.
+ * comparing all files. A first copy is complete, or it is not made at all.
  */
 #pragma once
 
@@ -17,6 +17,7 @@
 
 #include "mountd/copy/attributes.h"
 #include "mountd/copy/keys.h"
+#include "mountd/copy/reserve.h"
 #include "mountd/copy/target.h"
 #include "replica/replica.h"
 
@@ -32,6 +33,7 @@ struct follower {
 	struct replica *replica;
 	char *root;        /* the key of the directory that is the root of the copy */
 	const char *label; /* as in copy_options; set it before the first turn */
+	bool is_in_data;   /* likewise */
 	struct target target;
 	/* The revisions of the two trees. Negative: all files have to be compared. */
 	int64_t revision, other_revision;
@@ -43,7 +45,10 @@ struct follower {
 	uint64_t skipped_cost_bytes; /* The cost of a name that the trees lack, or 0 if they are complete. */
 	int64_t compared_revision;   /* All files were last compared with this revision. */
 	uint64_t catch_up_ns;        /* Skipped names are not tried again before this time. */
-	struct keys recent;          /* Keys that the copy had when they last changed: see follower_note_recent(). */
+	/* The room and the size of the store when a first copy last did not fit. The size is 0 until then. */
+	struct allowance misfit_allowance;
+	uint64_t misfit_store_bytes;
+	struct keys recent; /* Keys that the copy had when they last changed: see follower_note_recent(). */
 	struct arena recent_arena;
 	/* These may be read or written by other threads. */
 	atomic_int_fast64_t shown_revision; /* 0: there is no copy yet */

@@ -15,13 +15,15 @@ static uint64_t allowance_of(uint64_t total, uint64_t available, uint64_t reserv
 	return available > reserve ? (available - reserve) / RESERVE_TREES : 0;
 }
 
-struct allowance allowance_measure(int directory)
+struct allowance allowance_measure(int directory, uint64_t store_bytes)
 {
 	struct statvfs disk;
 	if (fstatvfs(directory, &disk) != 0 || disk.f_frsize == 0)
 		return ALLOWANCE_UNLIMITED;
+	uint64_t free_bytes = disk.f_bavail * disk.f_frsize;
 	return (struct allowance){
-	    .bytes = allowance_of(disk.f_blocks * disk.f_frsize, disk.f_bavail * disk.f_frsize, RESERVE_BYTES_MAX),
+	    .bytes = allowance_of(disk.f_blocks * disk.f_frsize, free_bytes - MIN(free_bytes, store_bytes),
+	                          RESERVE_BYTES_MAX),
 	    .inodes = allowance_of(disk.f_files, disk.f_favail, RESERVE_INODES_MAX),
 	    .block_bytes = disk.f_frsize,
 	};

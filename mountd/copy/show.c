@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -10,6 +11,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/mount_table.h"
 #include "mountd/copy/copy.h"
 #include "mountd/copy/target.h"
 
@@ -17,7 +19,7 @@ enum { SHOW_LAYERS_MAX = 16 /* copies over each other, if somebody has bound the
 
 static enum err show_failed(const char *directory, const char *call, int error)
 {
-	const char *remedy = error == ENOENT  ? "run etcfsd with --copy-to until it logs the event 'copied'"
+	const char *remedy = error == ENOENT  ? "run etcfsd until it logs the event 'copied'"
 	                     : error == EPERM ? "run as root"
 	                                      : "check that this process is allowed to mount filesystems";
 	log_error("copy_not_shown", "directory=%s call=%s error=\"%s\" remedy=\"%s\"", directory, call, strerror(error),
@@ -68,8 +70,12 @@ static bool show_is(const char *directory, const char *tree, const struct stat *
 bool copy_is_shown(const char *directory, const char *mount_point)
 {
 	struct stat shown;
-	return stat(mount_point, &shown) == 0 && (shown.st_nlink == 0 || show_is(directory, TARGET_FILES, &shown) ||
-	                                          show_is(directory, TARGET_OTHER, &shown));
+	AUTO_FREE char *real = realpath(mount_point, NULL);
+	if (real != NULL && mount_shows_copy(real))
+		return true;
+	return directory != NULL && stat(mount_point, &shown) == 0 &&
+	       (shown.st_nlink == 0 || show_is(directory, TARGET_FILES, &shown) ||
+	        show_is(directory, TARGET_OTHER, &shown));
 }
 
 void copy_hide(const char *directory, const char *mount_point)

@@ -169,7 +169,7 @@ static enum err target_try_exchange(const struct target *target, struct trouble 
 	if (renameat2(directory, left, directory, right, RENAME_EXCHANGE) != 0)
 		return trouble_set(trouble, ERR_UNSUPPORTED,
 		                   "the directory's filesystem does not support atomic exchange (RENAME_EXCHANGE)",
-		                   "choose a directory on ext4, xfs, btrfs or tmpfs with --copy-to");
+		                   "set --copy-to to a directory on ext4, xfs, btrfs or tmpfs, or to an empty value");
 	return ERR_OK;
 }
 

@@ -4,7 +4,6 @@ all:
   vars:
     etcfs_package: /root/etcfs_0.8.0_amd64.deb
     etcfs_first_member: n1
-    etcfs_preset: files
     etcfs_profiles:
       web: [/nginx]
     etcfs_sync:

@@ -17,10 +17,22 @@ CALLS = {"read": ("range", LEADER), "read at a follower": ("range", FOLLOWER),
 SHOWN = {"read": ((1, 1), (10, 10)), "read at a follower": ((1, 1),), "watch": ((1, 1), (100, 10)),
          "transaction": ((10, 10),), "put": ((100, 10),)}
 VERSIONS, COMPACTION_SECONDS = 100_000, 3
+COPY_SECONDS = 40
 
 
 def calls(options):
     _calls(options, "etcd's API", 3, SHOWN)
+
+
+def local_copy(options):
+    """A turn has to be long, because a busy node updates its copy rarely."""
+    table = Table("Puts of 64 clients to 10,000 keys", "", "per s", "µs p50 / p99", "CPU µs")
+    with in_use() as copying, in_use(copy_to=None) as plain:
+        sides = Ours(copying), Ours(plain)
+        settle(*sides)
+        puts = partial(measured, "put", LEADER, (8, 8), amount=COPY_SECONDS // options.divisor)
+        for name, rounds in zip(("with the local copy", "without"), turns(options, sides, puts)):
+            table.row(name, per_second(rounds), latency(rounds), cpu_each(rounds))
 
 
 def all_clients(options):

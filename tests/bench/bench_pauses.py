@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The longest wait of a program that reads a file in a loop at a follower, with the settings of the files preset."""
+"""The longest wait of a program that reads a file in a loop at a follower, with the settings of the package."""
 
 import contextlib
 import ctypes

@@ -31,9 +31,17 @@ def has_supervisor(program):
     return "--supervise" in sh(f"'{program}' --help-all")
 
 
+class CopyingCluster(Cluster):
+    """Each copy is beside the data directory instead of in it, which earlier releases refuse. copy_to=None: no copy."""
+
+    def start(self):
+        for node in self:
+            node.options.setdefault("copy_to", node.folder / "copy")
+        super().start()
+
+
 def _follow_install_guide(cluster):
-    """TLS between the nodes, the files preset and owners by name, as far as the release has them. Unlike with the
-    preset, the etcd port stays open, because fill() uses it."""
+    """What `etcfs setup` and the unit give a node: TLS between the nodes, the local copy and owners by name."""
     known = sh(f"'{cluster[1].program}' --help-all")
     if cluster[1].scheme != "https":
         certificates.secure(cluster, certificates.make(cluster.folder / "made"))
@@ -41,8 +49,6 @@ def _follow_install_guide(cluster):
         if behind_proxy := node.options.get("listen_peer_urls"):
             node.options["listen_peer_urls"] = behind_proxy.replace("tcp:", "https:")
         node.options["copy_to"] = node.folder / "copy"
-        if "--supervise" in known:
-            node.options.setdefault("reads", "available")
         if "For system accounts, use 1-999" in known:  # Later releases store names by default.
             node.options["initial_owners"] = "1-999"
 
@@ -50,8 +56,8 @@ def _follow_install_guide(cluster):
 @contextlib.contextmanager
 def started(cluster, program, *prefix, installed=False):
     """Starts a cluster that has starts=False. `program`: another etcfsd. `prefix`: a command that runs it.
-    Without a prefix, the daemons are supervised, as in the packaged unit. `installed`: they have the settings that the
-    install guide recommends, instead of the defaults."""
+    Without a prefix, the daemons are supervised, as in the packaged unit. `installed`: they also have what
+    `etcfs setup` gives them."""
     with cluster:
         for node in cluster:
             node.program, node.prefix = program or node.program, [*node.prefix, *prefix]
@@ -73,10 +79,10 @@ def _stop_contained(cluster):
 
 @contextlib.contextmanager
 def in_use(count=3, program=None, contained=False, installed=False, **options):
-    """Nodes with the files of fill(). Each mount was listed once, and has a watcher for each of WATCHED. `contained`:
-    each daemon has its own PID namespace."""
+    """Nodes with the files of fill(), and with a local copy, as under the unit. Each mount was listed once, and has a
+    watcher for each of WATCHED. `contained`: each daemon has its own PID namespace."""
     prefix = ["unshare", "--pid", "--fork", "--kill-child"] * contained
-    cluster = Cluster(count, starts=False, **options)
+    cluster = CopyingCluster(count, starts=False, **options)
     with started(cluster, program, *prefix, installed=installed), contextlib.ExitStack() as stack:
         if contained:
             stack.callback(_stop_contained, cluster)
@@ -88,7 +94,7 @@ def in_use(count=3, program=None, contained=False, installed=False, **options):
         for node in cluster:
             for name in WATCHED:
                 stack.enter_context(watching(node / name))
-        if installed:
+        if cluster[1].options["copy_to"]:
             wait_copied(cluster)
         yield cluster
 
@@ -144,6 +150,6 @@ def follower_with(cluster, project):
     """Returns a follower. The cluster then has the project at /project."""
     node = cluster.followers()[0]
     node.etcfs("apply", "--to", "/project", project, seconds=LONG_SECONDS)
-    if "copy_to" in node.options:
+    if node.options.get("copy_to"):
         wait_copied(cluster)
     return node

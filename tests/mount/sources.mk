@@ -8,6 +8,7 @@ MOUNT_TESTS = \
 	tests/mount/commands/test_command_line.py \
 	tests/mount/commands/test_control_characters.py \
 	tests/mount/commands/test_copy.py \
+	tests/mount/commands/test_default_copy.py \
 	tests/mount/commands/test_edit.py \
 	tests/mount/commands/test_follow.py \
 	tests/mount/commands/test_get_and_ls.py \

@@ -17,7 +17,7 @@ SECONDS = 90
 FILES = {"etc/passwd": "root:x:0:0::/root:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n",
          "etc/group": "root:x:0:\napp:x:998:\nnogroup:x:65534:\n",
          "etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files\n"}
-CONFIG = "name = n1\ndata-dir = /var/lib/etcfs\nmount = /etc.d\nreads = available\ncopy-to = /var/lib/etcfs-copy\n"
+CONFIG = "name = n1\ndata-dir = /var/lib/etcfs\nmount = /etc.d\n"
 
 
 def copy_libraries(program, root):
@@ -29,7 +29,7 @@ def copy_libraries(program, root):
 
 
 class Bare(Site):
-    """A cluster of one node, with the files preset's mount. It sees this machine's /usr, read-only, and so needs no
+    """A cluster of one node, with the default settings. It sees this machine's /usr, read-only, and so needs no
     download. If a subclass names `tools`, it is a new system of this machine's Debian release with those packages."""
 
     tools, units = (), ("etcfs-sync", "'etcfs-reload@*'")

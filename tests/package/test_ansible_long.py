@@ -136,15 +136,12 @@ def one_command_makes_a_cluster_with_a_synced_nginx(site):
     for machine in site.machines[:3]:
         expect(secret not in machine.run("journalctl --no-pager --all"), f"{machine.name} has logged no key")
         expect(not machine.run("find /run /root /tmp /etc -name '*.setup'"), f"{machine.name} has no setup file")
-        expect(":2379" not in machine.run("ss -ltn"), f"{machine.name} has the preset")
-        machine.run("grep -x 'reads = available' /etc/etcfsd.conf && grep ^copy-to /etc/etcfsd.conf")
+        machine.run("systemctl is-enabled etcfs-copy && test -d /var/lib/etcfs/copy/files")
 
 
 @after(one_command_makes_a_cluster_with_a_synced_nginx)
 def a_node_without_the_preset_fails_the_play(site):
-    site[2].run("sed -i.old /^listen-client-urls/d /etc/etcfsd.conf")
-    expect("To convert this node" in site.play("--check", succeeds=False), "the role says what to do")
-    site[2].run("mv /etc/etcfsd.conf.old /etc/etcfsd.conf")
+    expect("To close it" in site.play("--check -e etcfs_preset=files", succeeds=False), "the role says what to do")
 
 
 @after(one_command_makes_a_cluster_with_a_synced_nginx)

@@ -70,9 +70,8 @@ def join_small_node(machine, number, options=""):
 
 
 def three_machines_become_a_cluster(site):
-    """The pages for etcd clients use this cluster too, so it has no preset. test_preset_long.py has one with it."""
     setup, start = INSTALL.take("Three machines", "etcfs setup", "systemctl enable")
-    said = site[1].run(setup.text.replace(" --preset files", ""))
+    said = site[1].run(setup.text)
     for number in (2, 3):
         machine, file = site[number], f"etcfs-n{number}.setup"
         expect(f"scp {file} 10.0.0.{number}:" in said and f"etcfs setup {file}" in said, f"the next commands:\n{said}")

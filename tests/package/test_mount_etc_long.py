@@ -75,7 +75,7 @@ def two_machines_follow_the_steps(site):
     follow(site, PAGE, "Import /etc from one machine", machine=1)
     for number in (1, 2):
         mount(site, number)
-    expect(not site[2].run("grep -rl 'PRIVATE KEY' /var/lib/etcfs-copy/files", None), "the cluster has no secret key")
+    expect(not site[2].run("grep -rl 'PRIVATE KEY' /var/lib/etcfs/copy/files", None), "the cluster has no secret key")
 
 
 def a_third_machine_comes_later(site):

@@ -68,7 +68,7 @@ def the_unit_works_as_the_docs_say(site):
     machine, (enable, script, settings) = site[1], Page("docs/monitoring.md").take("Notifications")
     site.install(machine, repack(site.package, site.folder, "1.0"))
     save(machine / "usr/local/bin/mail", MAIL)
-    machine.run("chmod +x /usr/local/bin/mail && etcfs setup --preset files n1=10.0.0.1 && "
+    machine.run("chmod +x /usr/local/bin/mail && etcfs setup n1=10.0.0.1 && "
                 "systemctl enable --now etcfsd")
     paste(machine, enable.text)
     _wait_mail(machine, "[/root][-s][etcfs: WARN no_backup][root]This is etcfs on n1.")
@@ -112,7 +112,7 @@ def both_machines_greet_by_mail_and_chat(site):
         machine.run(f": >/etc/resolv.conf && echo 127.0.0.1 localhost {machine.name} >/etc/hosts")
         run_dpkg(machine, APP.format(1))
         site.install(machine, package)
-    site[1].run("cd /root && etcfs setup --preset files n1=10.0.0.1 n2=10.0.0.2 && echo day-0 >/etc/app/main && "
+    site[1].run("cd /root && etcfs setup n1=10.0.0.1 n2=10.0.0.2 && echo day-0 >/etc/app/main && "
                 "systemctl enable --now --no-block etcfsd")
     (site[1] / "root/etcfs-n2.setup").rename(site[2] / "root/etcfs-n2.setup")
     site[2].run("etcfs setup /root/etcfs-n2.setup && systemctl enable --now etcfsd && etcfs backup /root/backup")

@@ -42,7 +42,7 @@ def change_services(site, text):
 def a_member_has_the_files_of_its_etc(site):
     for machine in site.machines:
         etc.prepare(site, machine)
-    site[1].run(f"etcfs setup --preset files n1={site[1].address} && systemctl enable --now etcfsd")
+    site[1].run(f"etcfs setup n1={site[1].address} && systemctl enable --now etcfsd")
     etc.admit_anna(site)
     for section in ("Set aside each machine's own files", "Import /etc from one machine"):
         follow(site, etc.PAGE, section, machine=1)
@@ -144,7 +144,7 @@ def an_observer_mounts_all_of_etc(site):
 
 def take_etc_away(site):
     site[1].run("etcfs profile remove all /")
-    for file in ("/etc/passwd", "/var/lib/etcfs-copy/files/passwd"):
+    for file in ("/etc/passwd", "/var/lib/etcfs/copy/files/passwd"):
         wait_for(site[3], f"ls {file}", "No such file")
 
 
@@ -153,7 +153,7 @@ def an_empty_etc_comes_back_with_its_path(site):
     take_etc_away(site)
     site[1].run("etcfs profile add all /")
     wait_for(site[3], etc.LOGIN, "root\n")
-    wait_for(site[3], "cat /var/lib/etcfs-copy/files/passwd", "anna")
+    wait_for(site[3], "cat /var/lib/etcfs/copy/files/passwd", "anna")
 
 
 @after(an_observer_mounts_all_of_etc)

@@ -141,7 +141,7 @@ def the_alerts_and_the_dashboard_are_where_the_docs_say(site):
 def two_commands_make_three_machines_a_cluster(site):
     first, *others = site.machines
     names = " ".join(f"{machine.name}={machine.address}" for machine in site.machines)
-    said = first.run(f"cd /root && etcfs setup --preset files {names}")
+    said = first.run(f"cd /root && etcfs setup {names}")
     expect("is now the node n1" in said, said)
     for machine in others:
         shutil.move(first / f"root/etcfs-{machine.name}.setup", machine / "root")
@@ -208,11 +208,11 @@ def a_boot_does_not_wait_for_a_quorum(site):
         other.run("systemctl stop etcfsd")
     machine.reboot()
     recipes.wait_for(machine, "cat /etc.d/.etcfs/health", "serving its last state")
-    expect(machine.run("systemctl start etcfsd && cat /etc.d/motd") == "good morning\n", "the preset serves the files")
-    machine.run("sed -i /^reads/d /etc/etcfsd.conf")
+    expect(machine.run("systemctl start etcfsd && cat /etc.d/motd") == "good morning\n", "the node serves the files")
+    machine.run("echo 'reads = linearizable' >>/etc/etcfsd.conf")
     machine.stop("reboot")
     machine.boot("systemctl is-active multi-user.target")
-    expect(machine.run("systemctl is-active etcfsd", None) == "activating\n", "in the default mode, the daemon waits")
+    expect(machine.run("systemctl is-active etcfsd", None) == "activating\n", "in the strict mode, the daemon waits")
     machine.run("systemctl enable etcfs-reload@absent && systemctl start --no-block etcfs-reload@absent")
     expect("still starting" in site.install(machine, repack(site.package, site.folder, "1.1")),
            "an upgrade does not wait for the quorum either")
@@ -227,7 +227,7 @@ def the_sandbox_allows_backups_and_a_copy(site):
     machine = site.machines[1]
     machine.run("echo 'backup-dir = /var/tmp/backups' >>/etc/etcfsd.conf && systemctl reload etcfsd")
     until(lambda: list((machine / "var/tmp").glob("backups/*.backup")), READY_SECONDS, "there is a backup")
-    until(lambda: (machine / "var/lib/etcfs-copy/files/motd").exists(), READY_SECONDS, "there is a copy")
+    until(lambda: (machine / "var/lib/etcfs/copy/files/motd").exists(), READY_SECONDS, "there is a copy")
     machine.run("systemctl disable --now etcfsd && systemctl enable etcfs-copy")
     for then in (machine.reboot, lambda: machine.run("systemctl enable --now etcfsd")):
         expect(machine.run("cat /etc.d/motd") == "good morning\n", "programs find the copy")

@@ -180,7 +180,7 @@ def a_lost_machine_is_replaced(site):
         expect_healthy_pair(n2, n3)
     for machine in n2, n3:
         expect(log and log < changes(machine), f"{machine.name} has the whole log")
-        expect(":2379" not in machine.run("ss -ltn"), f"{machine.name} has the preset")
+        expect("reads" not in machine.run("cat /etc/etcfsd.conf"), f"{machine.name} has the default settings")
         for revision, text in site.history:
             expect(text in machine.run(f"etcfs get --revision {revision} /{SITE}"), f"revision {revision} has {text}")
     cut_power(site, n2, n3)

@@ -59,7 +59,7 @@ def the_guides_create_three_members_and_an_observer(site):
     for machine in site.machines:
         site.install(machine, site.package)
     setup, start = INSTALL.take("Three machines")
-    paste(site[1], setup.text)
+    paste(site[1], setup.text.replace("etcfs setup", "etcfs setup --preset files"))
     for machine in site[2], site[3]:
         hand_over(site, machine.name, machine)
         machine.run(f"etcfs setup etcfs-{machine.name}.setup")
@@ -97,7 +97,8 @@ def a_lost_member_is_reported_and_its_replacement_has_the_preset(site):
     save(site[1] / "usr/local/bin/mail", MAIL)
     site[1].run("chmod +x /usr/local/bin/mail")
     follow(site, MONITORING, "Notifications", last="systemctl enable", machine=1)
-    site[3].run(f"systemctl stop etcfsd && ! {check} && rm -r /etc/etcfsd.conf /etc/etcfs-certificates /var/lib/etcfs")
+    site[3].run(f"systemctl stop etcfsd && ! {check} && rm -r /etc/etcfsd.conf /etc/etcfs-certificates && "
+                "mv /var/lib/etcfs /var/lib/etcfs.old")
     expect(site[3].run("cat /etc.d/ssh/keys/anna") == "key\n", "the local copy is at the mount point")
     wait_for(site[1], "cat /root/mails", "voter_down")
     site[1].run("systemctl stop etcfs-notify && etcfs setup --replace n3 n3=10.0.0.3")
@@ -109,13 +110,12 @@ def a_lost_member_is_reported_and_its_replacement_has_the_preset(site):
 
 @after(the_guides_create_three_members_and_an_observer)
 def one_line_converts_a_node(site):
-    site[2].run("sed -i '/^listen-client-urls/d; /^reads/d; /^copy-to/d' /etc/etcfsd.conf && "
+    site[2].run("sed -i /^listen-client-urls/d /etc/etcfsd.conf && "
                 "printf '# no newline' >>/etc/etcfsd.conf && systemctl reload etcfsd")
     wait_healthy(site[2])
-    site[2].run(as_user(put(LOOPBACK, "/by-user")))
-    follow(site, INSTALL, "The files preset", machine=2)
+    site[2].run(as_user(put(LOOPBACK, "by-user")))
+    follow(site, INSTALL, "Without the etcd port", machine=2)
     wait_healthy(site[2])
-    wait_for(site[2], "ls /var/lib/etcfs-copy/files", "by-user")
     expect_closed(site, site[2])
 
 

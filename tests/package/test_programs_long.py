@@ -1,6 +1,6 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Real programs keep their files on the mount of n1, which was set up with the files preset. Through each event, they
+"""Real programs keep their files on the mount of n1, which has the default settings. Through each event, they
 must answer without an error, and follow the next change of n2 without a restart."""
 
 import contextlib

@@ -35,7 +35,7 @@ def two_machines_have_the_programs(site):
             (machine / name).write_text(text, encoding="ascii")
         machine.run("mkdir -p /etc/{cron.d,sudoers.d,ssh/sshd_config.d} /var/{lib,log}/nginx && "
                     "chmod 440 /etc/sudoers && ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key")
-    site[1].run("etcfs setup --preset files n1=10.0.0.1 && systemctl enable --now etcfsd && "
+    site[1].run("etcfs setup n1=10.0.0.1 && systemctl enable --now etcfsd && "
                 "etcfs setup n2=10.0.0.2 && scp etcfs-n2.setup 10.0.0.2:")
     site[2].run("etcfs setup etcfs-n2.setup && systemctl enable --now etcfsd")
 

@@ -43,7 +43,7 @@ def answering(text):
 
 
 def three_machines_are_a_cluster(site):
-    site[1].run("etcfs setup --preset files n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3")
+    site[1].run("etcfs setup n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3")
     for number in (2, 3):
         site[1].run(f"scp etcfs-n{number}.setup {site[number].address}:")
         site[number].run(f"etcfs setup etcfs-n{number}.setup")

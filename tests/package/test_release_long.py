@@ -194,10 +194,9 @@ def an_older_or_broken_rpm_does_not_replace_the_daemon(site):
 @after(an_rpm_upgrade_keeps_the_mount_and_restarts_sync)
 def erasing_the_rpm_keeps_the_data(site):
     machine = site[1]
-    machine.run("echo 'copy-to = /var/lib/etcfs-copy' >>/etc/etcfsd.conf && systemctl reload etcfsd")
-    until((machine / "var/lib/etcfs-copy/files/file").exists, READY_SECONDS, "there is a local copy")
+    until((machine / "var/lib/etcfs/copy/files/file").exists, READY_SECONDS, "there is a local copy")
     machine.run("systemctl enable etcfs-reload@dbus")
-    expect("delete the directory /var/lib/etcfs-copy" in (said := rpm(machine, "--erase etcfs")), said)
+    expect("delete the directory /var/lib/etcfs/copy" in (said := rpm(machine, "--erase etcfs")), said)
     enable = re.search("systemctl enable .*", said)[0]
     said = machine.run("cat /proc/mounts /proc/[0-9]*/comm", None)
     expect("systemd" in said and "etcfs" not in said, f"nothing is running or mounted:\n{said}")

@@ -53,7 +53,7 @@ class Fleet(Way):
     def start_cluster(self):
         for machine in self.machines:  # `etcfs setup` writes to the place for which it was built
             machine.run(f"mount --bind /etc {config_folder()}")
-        self.run("cd /root && etcfs setup --preset files n1=10.0.0.1 && systemctl enable --now etcfsd && "
+        self.run("cd /root && etcfs setup n1=10.0.0.1 && systemctl enable --now etcfsd && "
                  "etcfs setup n2=10.0.0.2 && etcfs profile add web /none && etcfs setup --observer web")
         for number, name in (2, "n2"), (3, "web"):
             sh(f"mv {self.machine / 'root'}/etcfs-{name}.setup {self.machines[number - 1] / 'root'}")

@@ -43,7 +43,7 @@ def _expect_starts(machine, count, script=":"):
 def an_upgrade_takes_our_command_out_of_the_unit(site):
     machine = site[1]
     site.install(machine, site.package)
-    machine.run(f"cd /root && etcfs setup --preset files n1={machine.address}")
+    machine.run(f"cd /root && etcfs setup n1={machine.address}")
     for name in "app", "plain":
         save(machine / f"etc/systemd/system/{name}.service", APP)
     machine.run("systemctl enable --now etcfsd")

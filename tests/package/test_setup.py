@@ -21,8 +21,7 @@ from lib.harness import BUILDDIR, enter_namespace, expect, load, save, scaled, s
 from lib.runner import after, run
 
 FAILED, USAGE = 1, 2
-FILES, WARNING = "listen-client-urls = unix:///run/etcfs/client.sock", "every local user"
-READS, COPY, NOTE = "reads = available", "copy-to = /var/lib/etcfs-copy", "stays valid there"
+FILES = "listen-client-urls = unix:///run/etcfs/client.sock"
 READY_SECONDS, STOP_SECONDS = 30, 30
 
 
@@ -233,14 +232,15 @@ def a_dead_mount_is_named_with_its_remedy(site):
 
 
 def a_machine_that_shows_its_copy_can_be_set_up_again(site):
-    machine = Machine(site, "stopped", "no address")
-    mount, files = machine.root / "etc.d", machine.root / "var/lib/etcfs-copy/files"
-    sh(f"mkdir -p {mount} {files} && touch {files}/motd && mount --bind {files} {mount}")
-    try:
-        expect(f"run 'umount -l {mount}'" in machine.setup("--name stopped", FAILED), "no daemon would replace it")
-        machine.setup("--preset Files --name stopped")
-    finally:
-        sh(f"umount -l {mount}")
+    """Its data directory was moved away, or it had the preset of 0.8.0."""
+    for name, copy in ("moved", "etcfs.old/copy"), ("preset", "etcfs-copy"), ("foreign", "photocopy"):
+        machine = Machine(site, name, "no address")
+        mount, files = machine.root / "etc.d", machine.root / "var/lib" / copy / "files"
+        sh(f"mkdir -p {mount} {files} && touch {files}/motd && mount --bind -o ro {files} {mount}")
+        try:
+            machine.setup(f"--name {name}", FAILED if name == "foreign" else 0)
+        finally:
+            sh(f"umount -l {mount}")
 
 
 def a_voter_that_is_down_keeps_its_name(_):
@@ -328,8 +328,6 @@ def two_machines_are_warned_that_they_survive_no_failure(site):
         said = sh(f"{BUILDDIR}/etcfs setup --root root --name m0 {words}", cwd=folder)
         expect(("the cluster stops on both" in said) == (count == 2), said)
         expect(("etcfs restore --local" in said and "etcfs recover" in said) == (count == 2), said)
-        expect(("The mount and the etcd API are unavailable" in said) == (count == 2), said)
-        said = sh(f"mkdir b && cd b && {BUILDDIR}/etcfs setup --preset files --root root --name m0 {words}", cwd=folder)
         expect(("the mount is read-only" in said) == (count == 2) and "unavailable" not in said, said)
 
 
@@ -471,8 +469,7 @@ def the_file_of_a_relay_is_for_its_address(site):
 def expect_inherited(machine, words, name):
     said = machine.setup(words)
     file = machine.site.folder / f"etcfs-{name}.setup"
-    expect(FILES in load(file) and WARNING not in said, f"{words} passes the preset on:\n{said}")
-    expect(COPY in load(file) and (READS in load(file)) == ("--observe" not in words), f"{words}: the read settings")
+    expect(FILES in load(file), f"{words} passes the preset on:\n{said}")
     file.unlink()
 
 
@@ -481,9 +478,9 @@ def later_machines_inherit_the_preset(site):
     expect("must be 'files'" in first.setup("--preset file", USAGE) and not first.root.exists(), "a typo is refused")
     create = f"--preset files --name p1 p1={first.address} p2={second.address}"
     for machine, words in (first, create), (second, "etcfs-p2.setup"):
-        said = machine.setup(f"{words} 2>&1 >/dev/null")
-        expect(NOTE in said and WARNING not in said, f"standard error says what the preset gives up: {said}")
-        expect(all(line in load(machine.config) for line in (FILES, READS, COPY)), load(machine.config))
+        machine.setup(words)
+        text = load(machine.config)
+        expect(FILES in text and "reads" not in text and "copy-to" not in text, f"it has one setting:\n{text}")
     first.expect_unchanged(create)
     shutil.copytree(first.root / "etc/etcfs-ca", keeper.root / "etc/etcfs-ca")
     join = f"--join https://{first.address}"
@@ -497,14 +494,15 @@ def later_machines_inherit_the_preset(site):
     expect(FILES in load(keeper.config), "a cluster that is rebuilt with its CA has the preset")
 
 
-def a_cluster_without_the_preset_is_warned_and_can_be_converted(site):
+def a_cluster_without_the_preset_can_be_converted(site):
     first, second = Machine(site, "q1", "127.0.0.1"), Machine(site, "q2", "127.0.0.2")
     create = f"--name q1 q1={first.address} q2={second.address}"
     for machine, words in (first, create), (second, "--dry-run etcfs-q2.setup"):
         said = machine.setup(f"{words} 2>&1 >/dev/null")
-        expect(WARNING in said and FILES in said, f"standard error has the warning: {said}")
+        expect("preset" not in said, f"the defaults need no warning: {said}")
     expect("listen-client-urls" not in first.options(), "the default stays")
-    expect(WARNING not in second.setup("--preset files etcfs-q2.setup") and FILES in load(second.config), "one machine")
+    second.setup("--preset Files etcfs-q2.setup")
+    expect(FILES in load(second.config), "a single machine can have the preset")
     before = load(first.config)
     for line in "", f"{FILES},http://127.0.0.1:2379", f"{FILES},tcp://127.0.0.1:2379":
         save(first.config, f"{before}{line}\n")
@@ -531,6 +529,6 @@ if __name__ == "__main__":
         the_ca_may_be_on_a_machine_that_is_no_node, the_machines_are_a_cluster,
         a_machine_that_has_joined_gets_no_second_file, two_machines_are_warned_that_they_survive_no_failure,
         one_file_makes_all_observers_of_a_profile, the_file_of_a_relay_is_for_its_address, a_setup_file_can_be_piped,
-        later_machines_inherit_the_preset, a_cluster_without_the_preset_is_warned_and_can_be_converted,
+        later_machines_inherit_the_preset, a_cluster_without_the_preset_can_be_converted,
         a_machine_that_shows_its_copy_can_be_set_up_again, a_voter_that_is_down_keeps_its_name,
         needs=["ip", "script", "setpriv", "strace", "unshare"], prepare=_hide_own_node)

@@ -221,10 +221,10 @@ static void the_audit_log_is_a_file_or_the_journal(void **state)
 static void the_copy_has_a_directory_of_its_own(void **state)
 {
 	struct arena arena = {0};
-	assert_int_equal(MAKE("--data-dir", "/tmp/d"), ERR_OK);
-	assert_null(config.copy_directory);
-	refused(MAKE("--copy-to", ""), "must not be an empty string; set it to a directory");
-	assert_int_equal(MAKE("--copy-to", "/tmp/copy", "--data-dir", "/tmp"), ERR_OK);
+	assert_int_equal(MAKE("--copy-to", "/tmp/d/copy", "--data-dir", "/tmp/d"), ERR_OK);
+	config_set_directory(&config, "/tmp/former", &arena);
+	assert_string_equal(config.copy_directory, "/tmp/former/copy");
+	assert_int_equal(MAKE("--copy-to", "/tmp/other", "--data-dir", "/tmp"), ERR_OK);
 	refused(config_check_machine(&config, &arena, &problem), geteuid() == 0 ? "inside --data-dir" : "as root");
 	assert_int_equal(MAKE("--copy-to", "/tmp/copy", "--data-dir", "/var/data", "--mount", "/tmp"), ERR_OK);
 	refused(config_check_machine(&config, &arena, &problem), geteuid() == 0 ? "inside --mount" : "as root");

@@ -60,7 +60,7 @@ static void a_flag_takes_its_value_after_a_space_or_an_equals_sign(void **state)
 	assert_string_equal(option_text(&set, OPTION_NAME), "n1");
 	assert_string_equal(option_text(&set, OPTION_DATA_DIR), "/d");
 	assert_true(option_is_true(&set, OPTION_ALLOW_PLAIN_PEERS));
-	assert_string_equal(option_text(&set, OPTION_READS), "linearizable");
+	assert_string_equal(option_text(&set, OPTION_READS), "available");
 	assert_false(option_is_given(&set, OPTION_READS));
 }
 

@@ -12,7 +12,7 @@
 #                       (default: ansible_host)
 #   etcfs_observe       a list of the addresses that a new observer connects to (default: all members)
 
-# The preset of `etcfs setup`. Set it to "files" unless programs on the hosts need the etcd API.
+# With "files", the nodes open no TCP port for etcd clients.
 etcfs_preset: ""
 
 # A new cluster stores owners by name, unless this is "numbers" or ranges of ids. Later, use `etcfs owners`.

@@ -31,7 +31,7 @@
 - name: Check that the node has the preset
   ansible.builtin.shell: |
     grep '^[[:space:]]*listen-client-urls' /etc/etcfsd.conf | grep -Eiqv '(http|tcp)://' && exit
-    echo 'Local users can reach the etcd API. To convert this node, see "The files preset" in docs/install.md.' >&2
+    echo 'This node has an etcd port. To close it, see "Without the etcd port" in docs/install.md.' >&2
     exit 1
   changed_when: false
   check_mode: false
