@@ -91,7 +91,7 @@ def a_lost_disk_is_replaced(site):
     shutil.rmtree(site[3] / "var/lib/etcfs")
     site[3].run("systemctl start etcfsd", 1)
     said = site[3].log_tail()
-    expect("join_refused" in said, f"the log says that this node is there already:\n{said}")
+    expect("replace this member" in said, f"the log says what to do:\n{said}")
     follow(site, PAGE, "Replacing a disk or a machine", last="rm")
     follow(site, PAGE, "Replacing a disk or a machine", "etcfs sync export")
     expect_members(site, 1, 2, 3)
