@@ -25,7 +25,8 @@ enum { RESTORE_NAMED_MAX = 20 };
 
 static bool restore_leaves_edit(const struct name *name)
 {
-	return name->decision.step != STEP_APPLY && !name_is_base(name, SIDE_LOCAL) && !name_is_same(name);
+	return !name->facts.is_ignored && name->decision.step != STEP_APPLY && !name_is_base(name, SIDE_LOCAL) &&
+	       !name_is_same(name);
 }
 
 /* `below` is as in struct choice. */

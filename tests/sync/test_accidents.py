@@ -363,6 +363,8 @@ def the_links_of_systemctl_stay_on_their_machine(site):
         expect(a.sh(f"{add} >/dev/null 2>&1; ls systemd/system").split() == ["app.service", "sshd.service"], "a")
         (site[1] / alias).unlink()
         b.sh(f"{add}; test -L {alias}")
+        said = b.sh("etcfs undo --yes /systemd/system 2>&1")
+        expect((site[1] / alias).is_symlink() and "local change" not in said, f"a link is no local edit: {said}")
 
 
 def a_mount_that_comes_or_goes_is_no_edit(site):
