@@ -30,7 +30,6 @@ include store/subtree/sources.mk
 include mountd/audit/sources.mk
 include mountd/backups/sources.mk
 include mountd/copy/sources.mk
-include mountd/exposed/sources.mk
 include mountd/old_mount/sources.mk
 include mountd/supervisor/sources.mk
 include api/sources.mk

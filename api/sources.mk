@@ -74,6 +74,7 @@ libapi_rpc_a_SOURCES = \
 	api/rpc/forecast.c api/rpc/forecast.h \
 	api/rpc/gate.c api/rpc/gate.h \
 	api/rpc/gathering.c api/rpc/gathering.h \
+	api/rpc/grant.c api/rpc/grant.h \
 	api/rpc/members.c api/rpc/members.h \
 	api/rpc/plan.c api/rpc/plan.h \
 	api/rpc/range_counts.c api/rpc/range_counts.h \

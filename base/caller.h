@@ -24,9 +24,12 @@ struct caller {
 	size_t group_count;
 	/* The user of etcd who has logged in, or the common name in the client's certificate. Empty: neither. */
 	struct bytes name;
-	bool is_certified; /* the client has a certificate of the clients' CA */
+	bool is_certified;     /* the client has a certificate of the clients' CA */
+	bool opens_kubernetes; /* that certificate is named "kubernetes", or comes from an external CA */
 	/* The client uses etcd's API. If users are enabled, its roles count, and not the permissions of files. */
 	bool obeys_roles;
+	/* Only for messages: why a local client with uid 0 counts as a stranger. NULL: it is no such client. */
+	const char *unlike_root;
 	struct login_user login; /* only of root on this machine, and only for the history: it gives no rights */
 };
 

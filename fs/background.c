@@ -18,6 +18,7 @@
 #include "fs/mount/mount.h"
 #include "fs/restart/restart.h"
 #include "fs/stage/stage.h"
+#include "store/object/concealed.h"
 
 enum {
 	BACKGROUND_TICK_MS = 200,
@@ -31,7 +32,7 @@ struct background {
 	struct mailbox_letter *interrupted; /* calls that may still end by themselves; only the thread uses this */
 	struct thread thread;
 	int mountinfo;
-	uint32_t owners;          /* The last idmap_checksum(). */
+	uint32_t owners;          /* The last concealed_checksum(). */
 	uint64_t owners_again_ms; /* When cached owners are dropped for the second time, or 0. */
 };
 
@@ -121,7 +122,7 @@ static void background_drop_owner(void *fs, struct node *inode)
  * fs/cache/cache.h). */
 static void background_follow_owners(struct background *background)
 {
-	uint32_t owners = idmap_checksum(&idmap_of_cluster);
+	uint32_t owners = concealed_checksum();
 	bool has_changed = owners != background->owners;
 	if (!has_changed && (background->owners_again_ms == 0 || clock_steady_ms() < background->owners_again_ms))
 		return;

@@ -39,7 +39,6 @@ include tests/unit/store/subtree/sources.mk
 include tests/unit/mountd/audit/sources.mk
 include tests/unit/mountd/backups/sources.mk
 include tests/unit/mountd/copy/sources.mk
-include tests/unit/mountd/exposed/sources.mk
 include tests/unit/api/sources.mk
 include tests/unit/client/sources.mk
 include tests/unit/sync/sources.mk

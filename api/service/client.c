@@ -24,7 +24,7 @@ enum {
 	CLIENT_GROUPS_USUAL = 64,         /* most users have fewer */
 	CLIENT_ENTRY_BYTES = 4096,        /* for a line of the user database */
 	CLIENT_ENTRY_BYTES_MAX = 1 << 20, /* beyond any line that makes sense */
-	CLIENT_HOLDER_THREADS_MAX = 4,    /* a search that has to wait for one hurries */
+	CLIENT_HOLDER_THREADS_MAX = 4,
 };
 
 TAILQ_HEAD(client_list, credentials);
@@ -37,19 +37,17 @@ struct clients {
 	struct client_list known; /* local users whose groups are kept; the oldest first */
 	size_t known_count;
 	LIST_HEAD(, client_search) searches;
-	size_t search_count;
-	struct aside *roots; /* for the login users of root's connections, which must not wait for a user database */
+	struct aside *roots; /* for the processes behind root's connections, which must not wait for a user database */
 	struct holders holders;
 };
 
-/* The look-up of a user's groups, or of the login user of one connection of root. */
+/* The look-up of a user's groups, or of the process behind one connection of root. */
 struct client_search {
 	struct aside_work work;
 	struct reactor_task done;
 	LIST_ENTRY(client_search) next;
 	struct clients *clients;
 	struct tcp_owner owner;
-	enum holder_pace pace;
 	struct credentials *credentials; /* the result */
 	bool is_certain;                 /* the databases have answered */
 	LIST_HEAD(, client_wait) waiting;
@@ -152,12 +150,23 @@ static void client_search_run(struct aside_work *work)
 	search->credentials = credentials_new(&caller);
 }
 
-/* Root needs no groups. */
+/* A container with the host's network reaches the port as uid 0, although nobody has given it the host's files. */
 static void client_search_run_root(struct aside_work *work)
 {
+	static const char *const reasons[] = {
+	    [HOLDER_UNSEEN] = "the daemon cannot see its process (that needs a daemon that runs as root, and in a "
+	                      "container also --pid host and SYS_PTRACE)",
+	    [HOLDER_CONTAINED] = "it runs in a container or a chroot",
+	};
 	struct client_search *search = (struct client_search *)work;
-	struct login_user login = holders_find_login(&search->clients->holders, search->owner.inode, search->pace);
-	search->credentials = credentials_new(&(struct caller){.kind = CALLER_CLIENT, .login = login});
+	const struct holder holder = holders_find(&search->clients->holders, search->owner.inode);
+	struct caller caller = {.kind = CALLER_CLIENT, .login = holder.login};
+	if (holder.place != HOLDER_HERE)
+		caller = (struct caller){.kind = CALLER_STRANGER,
+		                         .uid = CALLER_NOBODY,
+		                         .gid = CALLER_NOBODY,
+		                         .unlike_root = reasons[holder.place]};
+	search->credentials = credentials_new(&caller);
 }
 
 static bool client_is_known(const struct credentials *credentials, uint64_t now_ns)
@@ -190,7 +199,6 @@ static void client_search_end(struct client_search *search)
 {
 	struct client_wait *wait;
 	LIST_REMOVE(search, next);
-	search->clients->search_count--;
 	if (search->is_certain)
 		clients_keep(search->clients, search->credentials);
 	while ((wait = LIST_FIRST(&search->waiting)) != NULL) {
@@ -214,15 +222,12 @@ static struct client_search *clients_begin_search(struct clients *clients, struc
 	                                 .work.then = &search->done,
 	                                 .done.run = client_search_done,
 	                                 .clients = clients,
-	                                 .owner = owner,
-	                                 .pace = clients->search_count < CLIENT_HOLDER_THREADS_MAX ? HOLDER_THOROUGH
-	                                                                                           : HOLDER_HURRIED};
+	                                 .owner = owner};
 	if (aside_begin(owner.uid == 0 ? clients->roots : clients->aside, &search->work) != ERR_OK) {
 		free(search);
 		return NULL;
 	}
 	LIST_INSERT_HEAD(&clients->searches, search, next);
-	clients->search_count++;
 	return search;
 }
 
@@ -242,10 +247,9 @@ static struct client_search *clients_search(struct clients *clients, struct tcp_
 
 static struct credentials *clients_find_root(struct clients *clients, struct tcp_owner owner, struct client_wait *wait)
 {
-	struct client_search *search =
-	    clients->search_count < CLIENT_SEARCHES_MAX ? clients_begin_search(clients, owner) : NULL;
+	struct client_search *search = clients_begin_search(clients, owner);
 	if (search == NULL)
-		return credentials_new(&(struct caller){.kind = CALLER_CLIENT});
+		return credentials_ref(clients->stranger);
 	LIST_INSERT_HEAD(&search->waiting, wait, next);
 	return NULL;
 }

@@ -5,7 +5,8 @@
  *
  * The kernel does not know the groups of a TCP client. So they are those that the system's databases give the user. The
  * databases may ask a network, so another thread asks them, and the result is kept for a minute. Another
- * thread also finds the login user of each TCP connection of root (api/service/holder.h). All on the api role.
+ * thread also finds the process behind each TCP connection of uid 0 (api/service/holder.h), which is root only if that
+ * process is not in a container. All on the api role.
  */
 #pragma once
 
@@ -15,7 +16,6 @@
 enum {
 	CLIENT_KNOWN_MS = 60 * 1000, /* for new connections; an open one keeps its groups, as a process does */
 	CLIENT_USERS_MAX = 256,      /* whose groups are kept */
-	CLIENT_SEARCHES_MAX = 64,    /* beyond it, a new connection of root has no login user */
 };
 
 /* Embedded in a connection that waits for its client. */

@@ -46,6 +46,9 @@ struct credentials *credentials_new_client(struct credentials *user, const struc
 	if (credentials->certificate == TLS_KIND_NONE)
 		return credentials;
 	credentials->caller.is_certified = true;
+	/* We cannot know what the names of an external CA mean, and kubeadm uses several. */
+	credentials->caller.opens_kubernetes =
+	    credentials->certificate == TLS_KIND_FOREIGN || strcmp(tls_common_name(tls), "kubernetes") == 0;
 	credentials->hosts = tls_hosts_new(tls);
 	if (rules->names_users || is_admin) {
 		credentials->name = memory_dup_string(tls_common_name(tls));

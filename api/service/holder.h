@@ -10,20 +10,24 @@
 
 #include "base/login_user.h"
 
-enum {
-	HOLDERS_RECENT_MAX = 8,
-	HOLDER_LINKS_MAX = 100000, /* descriptors that one search looks at: a few tenths of a second */
-	HOLDER_HURRIED_LINKS_MAX = 500,
-};
+enum { HOLDERS_RECENT_MAX = 8 };
 
 /* Zeroed at the start. Searches on several threads share it. */
 struct holders {
-	_Atomic int32_t recent[HOLDERS_RECENT_MAX];
+	struct {
+		_Atomic int32_t process, descriptor; /* only hints, so they need not change together */
+	} recent[HOLDERS_RECENT_MAX];
 	_Atomic unsigned next; /* to be replaced */
 };
 
-/* A search in a hurry looks only at a few descriptors of the likely processes. */
-enum holder_pace { HOLDER_THOROUGH, HOLDER_HURRIED };
-/* The login user of that process. None if it has ended, or if we may not see it. This can wait for a process that waits
- * for the mount, so it is not for the event loop. ON_ANY_THREAD */
-struct login_user holders_find_login(struct holders *holders, uint32_t inode, enum holder_pace pace);
+enum holder_place {
+	HOLDER_UNSEEN,    /* the process has ended, or we may not see it */
+	HOLDER_CONTAINED, /* its root directory is neither ours nor that of process 1 */
+	HOLDER_HERE,
+};
+struct holder {
+	enum holder_place place;
+	struct login_user login;
+};
+/* This can wait for a process that waits for the mount, so it is not for the event loop. ON_ANY_THREAD */
+struct holder holders_find(struct holders *holders, uint32_t inode);

@@ -23,8 +23,7 @@ static bool directory_is_of_kubernetes(struct fs *fs, fuse_ino_t id, struct aren
 	struct node *node = node_find(fs->nodes, id);
 	bool has_key = node && node_key(fs->nodes, node, arena, &key, NULL) == ERR_OK && key.size > 1;
 	node_unpin(fs->nodes, node);
-	const uint8_t *slash = has_key ? memchr(key.data + 1, '/', key.size - 1) : NULL;
-	return slash && top_is_of_kubernetes(bytes_of(key.data, (size_t)(slash - key.data) + 1));
+	return has_key && top_is_in_kubernetes(key);
 }
 
 bool temporary_refuse(fuse_req_t req, fuse_ino_t parent, const char *name, int flags)

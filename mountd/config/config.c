@@ -658,22 +658,6 @@ enum err config_check_certificate(const struct config *config, struct problem *r
 
 /* ---- Unix sockets ---- */
 
-static enum err config_exposed_keys(struct option_set *set, struct config *config, struct problem *problem)
-{
-	config->allowed_exposed_keys =
-	    setting_list(option_text(set, OPTION_ALLOW_EXPOSED_KEYS) ?: "", &set->arena).words;
-	for (const char **word = config->allowed_exposed_keys; *word != NULL; word++) {
-		struct bytes key = bytes_of_string(*word);
-		if (key.data[0] != '/')
-			return problem_set(problem,
-			                   "%s: invalid key '%.80s'; must begin with a slash (for example, /service)",
-			                   option_origin(set, OPTION_ALLOW_EXPOSED_KEYS), *word);
-		key.size -= key.data[key.size - 1] == '/';
-		*word = arena_dup_string(&set->arena, key);
-	}
-	return ERR_OK;
-}
-
 static enum err config_socket_access(struct option_set *set, struct config *config, struct problem *problem)
 {
 	const char *mode = option_text(set, OPTION_CLIENT_SOCKET_MODE),
@@ -752,7 +736,6 @@ enum err config_make(struct option_set *set, struct config *ret_config, struct p
 		TRY(peers_make(set, &config, ret_problem));
 	TRY(observers_make(set, &config, ret_problem));
 	TRY(config_socket_access(set, &config, ret_problem));
-	TRY(config_exposed_keys(set, &config, ret_problem));
 	TRY(hosts_make(set, &config, ret_problem));
 	TRY(config_watches(set, &config, ret_problem));
 	TRY(config_requests(set, &config, ret_problem));

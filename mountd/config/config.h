@@ -81,7 +81,6 @@ struct config {
 	const char *client_sockets[CONFIG_CLIENT_URLS_MAX];      /* the paths of unix:// URLs */
 	size_t client_socket_count;
 	uint32_t client_socket_mode, client_socket_group; /* group UINT32_MAX: the one of this process */
-	const char **allowed_exposed_keys;                /* without trailing slashes; ends with NULL */
 	const char *advertise_client_urls;                /* comma-separated */
 	const char *local_client_url;                     /* the first one without TLS, for this machine; NULL: none */
 	size_t request_bytes_max, txn_ops_max;            /* for etcd clients */

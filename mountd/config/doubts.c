@@ -111,43 +111,11 @@ static const char *doubts_of_switch(struct option_set *set, enum option option)
 	return NULL;
 }
 
-static const char *doubts_of_key(const char *key, const char *mount_point)
-{
-	struct bytes mount = bytes_of_string(mount_point != NULL ? mount_point : "");
-	while (mount.size != 0 && mount.data[mount.size - 1] == '/')
-		mount.size--;
-	if (strstr(key, " /") != NULL || strstr(key, "\t/") != NULL || strstr(key, ";/") != NULL ||
-	    strstr(key, ":/") != NULL)
-		return "is read as a single key; separate keys with commas";
-	if (strpbrk(key, "*?") != NULL)
-		return "contains a wildcard, which is not expanded; name the directory instead";
-	if (mount.size != 0 && bytes_have_prefix(bytes_of_string(key), mount) &&
-	    (key[mount.size] == '/' || key[mount.size] == '\0'))
-		return "looks like a path on the mount; use its key, without the mount point";
-	return NULL;
-}
-
-/* Every user can read the warning, and a key may be in a private directory, so the warning only gives its position. */
-static const char *doubts_of_keys(struct option_set *set, enum option option)
-{
-	const char **keys = setting_list(option_text(set, option) ?: "", &set->arena).words;
-	const char *root_key = option_text(set, OPTION_ROOT_KEY) ?: "";
-	for (size_t at = 0; keys[at] != NULL; at++) {
-		bool is_below_root = strlen(root_key) > 1 && strncmp(keys[at], root_key, strlen(root_key)) == 0;
-		const char *doubt = doubts_of_key(keys[at], is_below_root ? NULL : option_text(set, OPTION_MOUNT));
-		if (doubt != NULL)
-			return arena_format(&set->arena, "%s: entry %zu %s", option_origin(set, option), at + 1, doubt);
-	}
-	return NULL;
-}
-
 /* The doubts that only cause a warning. NULL: there is none. */
 static const char *doubts_tolerated(struct option_set *set, enum option option)
 {
 	if (doubts_takes_path(option))
 		return doubts_of_switch(set, option);
-	if (option == OPTION_ALLOW_EXPOSED_KEYS)
-		return doubts_of_keys(set, option);
 	if (option == OPTION_HISTORY || option == OPTION_BACKUP_EVERY)
 		return doubts_of_minutes(set, option);
 	return option == OPTION_HISTORY_BYTES ? doubts_of_number(set, &doubts_history_bytes) : NULL;

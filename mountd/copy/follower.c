@@ -9,13 +9,13 @@
 #include "base/clock.h"
 #include "base/crc32c.h"
 #include "base/file.h"
-#include "base/idmap.h"
 #include "base/label.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "mountd/copy/flush.h"
 #include "mountd/copy/inode.h"
 #include "mountd/copy/update.h"
+#include "store/object/concealed.h"
 
 /* ---- one tree ---- */
 
@@ -388,7 +388,7 @@ static enum err follower_label(struct follower *follower)
 
 enum err follower_turn(struct follower *follower)
 {
-	uint32_t owners = idmap_checksum(&idmap_of_cluster);
+	uint32_t owners = concealed_checksum();
 	if (owners != follower->owners)
 		follower->revision = follower->other_revision = TARGET_UNKNOWN;
 	follower->owners = owners;

@@ -41,7 +41,7 @@ struct follower {
 	struct left_out left_out;
 	uint64_t compared, files; /* while all files are compared: so far, and in the store */
 	uint64_t progress_ns;
-	uint32_t owners;             /* The idmap_checksum() with which the trees get their owners. */
+	uint32_t owners;             /* The concealed_checksum() with which the trees get their owners. */
 	uint64_t skipped_cost_bytes; /* The cost of a name that the trees lack, or 0 if they are complete. */
 	int64_t compared_revision;   /* All files were last compared with this revision. */
 	uint64_t catch_up_ns;        /* Skipped names are not tried again before this time. */

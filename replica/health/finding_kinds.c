@@ -81,8 +81,6 @@ const struct finding_row finding_rows[FINDING_KINDS] = {
     [FINDING_PLAIN_PORT] =
         {"plain_port",
          "run 'etcfs status' on that machine to see which port; then enable TLS on it, or bind it to 127.0.0.1"},
-    [FINDING_KEYS_EXPOSED] = {"keys_exposed",
-                              "run 'etcfs status' as root on that machine to see which keys, and how to protect them"},
     [FINDING_OPTIONS] = {"options", FINDING_ASK_THERE},
     [FINDING_NO_READ_LEASES] =
         {"no_read_leases", "if the node is overloaded, reduce its load; if it is far away, raise --election-timeout "

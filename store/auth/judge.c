@@ -26,15 +26,19 @@ const struct caller *judge_caller(const struct state *state, const struct caller
 void judge_init(struct judge *judge, const struct kv_law *law, const struct caller *caller, struct kv_sight sight,
                 struct arena *arena)
 {
-	static const struct caller certified = {
-	    .kind = CALLER_STRANGER, .uid = CALLER_NOBODY, .gid = CALLER_NOBODY, .is_certified = true};
 	*judge = (struct judge){.law = law, .sight = sight, .arena = arena};
 	if (law == NULL || caller == NULL || !caller_is_judged(caller))
 		return;
 	judge->caller = caller;
 	if (caller->kind == CALLER_CLIENT && caller->is_certified && sight.version >= KV_CLUSTER_KEPT) {
+		struct caller *certified = arena_take(arena, sizeof *certified);
+		*certified = (struct caller){.kind = CALLER_STRANGER,
+		                             .uid = CALLER_NOBODY,
+		                             .gid = CALLER_NOBODY,
+		                             .is_certified = true,
+		                             .opens_kubernetes = caller->opens_kubernetes};
 		judge->elsewhere = arena_take(arena, sizeof *judge->elsewhere);
-		judge_init(judge->elsewhere, law, &certified, sight, arena);
+		judge_init(judge->elsewhere, law, certified, sight, arena);
 	}
 }
 

@@ -27,7 +27,6 @@ libbackup_etcd_a_SOURCES = \
 	store/backup/etcd/bolt.c store/backup/etcd/bolt.h \
 	store/backup/etcd/bucket.c store/backup/etcd/bucket.h \
 	store/backup/etcd/check.c \
-	store/backup/etcd/closed.c store/backup/etcd/closed.h \
 	store/backup/etcd/etcd.c store/backup/etcd/etcd.h store/backup/etcd/private.h \
 	store/backup/etcd/gather.c store/backup/etcd/gather.h \
 	store/backup/etcd/heap.c store/backup/etcd/heap.h \

@@ -313,6 +313,7 @@ static Store__Caller *caller_pack(const struct caller *caller, struct arena *are
 	message->groups = (uint32_t *)caller->groups; /* only read by protobuf-c */
 	message->name = proto_data(caller->name);
 	message->is_certified = caller->is_certified;
+	message->opens_kubernetes = caller->opens_kubernetes;
 	message->obeys_roles = caller->obeys_roles;
 	message->login_uid = caller->login.uid;
 	message->login_name = proto_data(bytes_of_string(caller->login.name));
@@ -662,6 +663,7 @@ static enum err caller_unpack(const Store__Caller *message, struct caller *ret_c
 	    .group_count = message->n_groups,
 	    .name = proto_bytes(message->name),
 	    .is_certified = message->is_certified,
+	    .opens_kubernetes = message->opens_kubernetes,
 	    .obeys_roles = message->obeys_roles,
 	    .login = login_user_named(message->login_uid, proto_bytes(message->login_name)),
 	};

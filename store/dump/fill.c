@@ -216,8 +216,6 @@ static enum err fill_skip(struct fill *fill, int64_t revision)
 static enum err fill_event(struct fill *fill, struct edit *edit, const struct kv_event *event)
 {
 	struct slot *slot = batch_slot(edit->batch, event->record.key);
-	if (event->type == KV_EVENT_DELETE && event->record.is_folder)
-		return slot->live && !slot->record.is_hidden ? edit_delete_key(edit, slot) : ERR_OK;
 	if (event->type == KV_EVENT_DELETE)
 		return slot->live ? edit_delete(edit, slot) : ERR_OK;
 	if (event->record.is_hidden && slot->live && slot->record.is_folder && edit_wrote(edit, slot))

@@ -37,9 +37,8 @@ enum err fill_users(struct fill *fill, const struct kv_users *users) MUST_USE;
  * ERR_DUPLICATE_KEY. ERR_CORRUPT: the numbers are impossible.
  */
 enum err fill_record(struct fill *fill, const struct kv_record *record) MUST_USE;
-/* The events of one revision, in order. A PUT has a whole record, a DELETE only its key, and is_folder if the
- * folder stays. Deleting what does not exist
- * changes nothing. Revisions that are left out changed nothing. ERR_CORRUPT: the revision is not above the one
+/* The events of one revision, in order. A PUT has a whole record, a DELETE only its key. Deleting what does not
+ * exist changes nothing. Revisions that are left out changed nothing. ERR_CORRUPT: the revision is not above the one
  * before. */
 enum err fill_change(struct fill *fill, int64_t revision, const struct kv_event *events, size_t count) MUST_USE;
 /* After the change of this revision: earlier revisions count as compacted, too. The change itself stays, because a

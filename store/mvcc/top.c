@@ -14,6 +14,13 @@ struct bytes kv_top_key(struct bytes prefix, struct arena *arena)
 	return bytes_of(key, head.size + prefix.size);
 }
 
+bool kv_is_mounted(const struct kv_sight *sight)
+{
+	struct kv_directory directory;
+	return sight->version >= KV_CLUSTER_SAFE &&
+	       sight->directory(sight->state, KV_MOUNTED_KEY, &directory) == ERR_OK;
+}
+
 enum kv_top kv_top_in(const struct kv_sight *sight, struct bytes prefix)
 {
 	AUTO_ARENA struct arena arena;
@@ -21,7 +28,7 @@ enum kv_top kv_top_in(const struct kv_sight *sight, struct bytes prefix)
 	struct kv_directory directory;
 	struct kv_record record;
 	if (prefix.size <= 1)
-		return KV_TOP_SHARED;
+		return prefix.size == 1 && kv_is_mounted(sight) ? KV_TOP_CLOSED : KV_TOP_SHARED;
 	/* Most clusters have none, and so ask for one row, always the same. */
 	if (sight->version < KV_CLUSTER_KEPT || prefix.data[0] != '/' ||
 	    prefix.size + sizeof TOP_PREFIX > LIMIT_KEY_BYTES ||
@@ -32,5 +39,5 @@ enum kv_top kv_top_in(const struct kv_sight *sight, struct bytes prefix)
 		return KV_TOP_NONE;
 	if (!directory.marker || sight->record(sight->state, key, &arena, &record) != ERR_OK)
 		return KV_TOP_ABOVE;
-	return record.is_open ? KV_TOP_SHARED : KV_TOP_CLOSED;
+	return record.is_open && !kv_is_mounted(sight) ? KV_TOP_SHARED : KV_TOP_CLOSED;
 }

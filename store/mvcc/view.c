@@ -70,6 +70,8 @@ void kv_fini(struct kv *kv)
 void kv_publish(struct kv *kv, struct kv_view *view)
 {
 	view->law = kv->law;
+	if (kv->law != NULL && kv->law->follow_users != NULL)
+		kv->law->follow_users(view->state.users_are_enabled);
 	pthread_mutex_lock(&kv->lock);
 	struct kv_view *before = kv->now;
 	kv->now = view;

@@ -7,7 +7,9 @@
 #include "base/calendar.h"
 #include "base/cursor.h"
 #include "base/limits.h"
+#include "base/problem.h"
 #include "store/object/acl.h"
+#include "store/object/concealed.h"
 #include "store/object/top.h"
 #include "store/object/xattr.h"
 #include "store/object/sync_attr.h"
@@ -103,7 +105,7 @@ static struct attr attr_of_bare_directory(struct bytes prefix, const struct kv_a
 	return attr_of_author(ATTR_MODE_DIRECTORY, prefix.size <= 1 ? &(struct kv_author){0} : author);
 }
 
-enum err attr_of_file(const struct kv_record *record, struct attr *ret_attr)
+enum err attr_of_file_plain(const struct kv_record *record, struct attr *ret_attr)
 {
 	struct attr attr = attr_of_author(ATTR_MODE_FILE, &record->author);
 	if (record->attr.size != 0) {
@@ -119,8 +121,8 @@ enum err attr_of_file(const struct kv_record *record, struct attr *ret_attr)
 	return ERR_OK;
 }
 
-enum err attr_of_directory(struct bytes prefix, const struct kv_directory *directory, const struct kv_record *marker,
-                           struct attr *ret_attr)
+enum err attr_of_directory_plain(struct bytes prefix, const struct kv_directory *directory,
+                                 const struct kv_record *marker, struct attr *ret_attr)
 {
 	struct attr attr = attr_of_bare_directory(prefix, &directory->author);
 	bool has = marker && marker->attr.size != 0;
@@ -140,6 +142,21 @@ enum err attr_of_directory(struct bytes prefix, const struct kv_directory *direc
 	if (directory->moved_time_ns != 0 && attr.ctime_ns < directory->moved_time_ns)
 		attr.ctime_ns = directory->moved_time_ns;
 	*ret_attr = attr;
+	return ERR_OK;
+}
+
+enum err attr_of_file(const struct kv_record *record, struct attr *ret_attr)
+{
+	TRY(attr_of_file_plain(record, ret_attr));
+	concealed_apply(record->key, record, ret_attr);
+	return ERR_OK;
+}
+
+enum err attr_of_directory(struct bytes prefix, const struct kv_directory *directory, const struct kv_record *marker,
+                           struct attr *ret_attr)
+{
+	TRY(attr_of_directory_plain(prefix, directory, marker, ret_attr));
+	concealed_apply(prefix, marker, ret_attr);
 	return ERR_OK;
 }
 

@@ -62,6 +62,10 @@ enum err attr_of_file(const struct kv_record *record, struct attr *ret_attr) MUS
 /* The marker is NULL if the directory has none. */
 enum err attr_of_directory(struct bytes prefix, const struct kv_directory *directory, const struct kv_record *marker,
                            struct attr *ret_attr) MUST_USE;
+/* The same two without store/object/concealed.h, so the result depends on nothing but the arguments. */
+enum err attr_of_file_plain(const struct kv_record *record, struct attr *ret_attr) MUST_USE;
+enum err attr_of_directory_plain(struct bytes prefix, const struct kv_directory *directory,
+                                 const struct kv_record *marker, struct attr *ret_attr) MUST_USE;
 
 /* Do both give everybody the same permissions? */
 bool attr_permits_same(const struct attr *left, const struct attr *right);

@@ -2,6 +2,7 @@
 #include "store/object/law.h"
 
 #include "store/object/access.h"
+#include "store/object/concealed.h"
 #include "store/object/object.h"
 #include "store/object/top.h"
 #include "store/object/xattr.h"
@@ -22,21 +23,66 @@ static bool key_is_obeyed(const struct kv_sight *sight, struct bytes key)
 	return is;
 }
 
-/* Do the permissions not count for the caller, unless the key is obeyed? */
-static bool caller_is_free(const struct caller *caller, bool is_open, struct bytes attr)
+/* The directory of a key. The key of a directory is in itself. Empty: none. */
+static struct bytes directory_of(struct bytes key)
 {
-	return is_open || (caller_is_trusted(caller) && attr.size == 0);
+	while (key.size > 0 && key.data[key.size - 1] != '/')
+		key.size--;
+	return key;
+}
+
+static struct bytes directory_above(struct bytes prefix)
+{
+	return directory_of(bytes_of(prefix.data, prefix.size - 1));
+}
+
+/* Does the nearest directory with attributes belong to nobody, who stands for the clients on other machines? */
+static bool key_is_granted(const struct kv_sight *sight, struct bytes key)
+{
+	for (struct bytes prefix = directory_of(key); prefix.size != 0; prefix = directory_above(prefix)) {
+		AUTO_ARENA struct arena arena = {0};
+		struct kv_record marker;
+		struct attr attr;
+		if (sight->record(sight->state, prefix, &arena, &marker) == ERR_OK && marker.attr.size != 0)
+			return attr_decode(marker.attr, &attr) == ERR_OK && attr.uid == CALLER_NOBODY;
+	}
+	return false;
+}
+
+/* Does the caller's certificate open the key, as long as the key has no attributes? */
+static bool certificate_opens(const struct kv_sight *sight, const struct caller *caller, struct bytes key)
+{
+	if (!caller_is_trusted(caller) || sight->version < KV_CLUSTER_SAFE)
+		return caller_is_trusted(caller);
+	if (top_is_in_kubernetes(key))
+		return caller->opens_kubernetes;
+	return !bytes_have_prefix(key, BYTES_LITERAL("/")) || !kv_is_mounted(sight) || key_is_granted(sight, key);
+}
+
+/* Do the permissions not count for the caller? `is_open` and `attr` are those of the key, or of its directory. */
+static bool caller_is_free(const struct kv_sight *sight, const struct caller *caller, struct bytes key, bool is_open,
+                           struct bytes attr)
+{
+	/* While users are enabled, etcd's clients obey roles. The callers that remain are those of the mount. */
+	if (!sight->is_replicated && concealed_is_on())
+		return false;
+	return (is_open || (attr.size == 0 && certificate_opens(sight, caller, key))) && !key_is_obeyed(sight, key);
 }
 
 static bool record_is_free(const struct kv_sight *sight, const struct caller *caller, const struct kv_record *record)
 {
-	return caller_is_free(caller, record->is_open, record->attr) && !key_is_obeyed(sight, record->key);
+	return caller_is_free(sight, caller, record->key, record->is_open, record->attr);
 }
 
-/* Entries of all versions so far are applied by the stored group of a synced key. */
-static uint32_t law_gid(const struct kv_sight *sight, const struct attr *attr, struct bytes stored)
+/* Completes the plain attributes of a key. Whether keys are concealed is a setting of the process, so it must not
+ * decide about a command. Entries of older versions are applied by the stored group of a synced key. */
+static void law_adjust(const struct kv_sight *sight, struct bytes key, const struct kv_record *record,
+                       struct attr *attr)
 {
-	return sight->is_replicated && stored.size != 0 ? attr_encoded_gid(stored) : attr->gid;
+	if (!sight->is_replicated)
+		concealed_apply(key, record, attr);
+	else if (sight->version < KV_CLUSTER_SAFE && record != NULL && record->attr.size != 0)
+		attr->gid = attr_encoded_gid(record->attr);
 }
 
 /* ---- directories ---- */
@@ -50,7 +96,7 @@ struct place {
 	struct attr attr;    /* the effective one */
 };
 
-/* Anybody may add names to a top directory like this. `cp -a` and rsync give it these attributes, too. */
+/* Anybody may add names to a shared top directory like this. `cp -a` and rsync give it these attributes. */
 static bool place_is_fresh_top(const struct place *place)
 {
 	struct bytes list;
@@ -68,38 +114,26 @@ static struct place place_read(const struct kv_sight *sight, struct bytes prefix
 	    place.exists && directory.marker && sight->record(sight->state, prefix, arena, &marker) == ERR_OK;
 	place.is_open = has_marker ? marker.is_open : place.exists && directory.is_open;
 	place.stored = has_marker ? marker.attr : BYTES_NONE;
-	place.is_readable = attr_of_directory(prefix, &directory, has_marker ? &marker : NULL, &place.attr) == ERR_OK;
-	place.attr.gid = law_gid(sight, &place.attr, place.stored);
+	place.is_readable =
+	    attr_of_directory_plain(prefix, &directory, has_marker ? &marker : NULL, &place.attr) == ERR_OK;
+	law_adjust(sight, prefix, has_marker ? &marker : NULL, &place.attr);
 	if (prefix.size <= 1)
 		place.is_open = place_is_fresh_top(&place);
 	return place;
 }
 
-/* Nobody but trusted clients shares the directories of Kubernetes, however they came to be. */
+/* Only its own clients share the directories of Kubernetes, however those came to be. */
 static bool place_is_free(const struct kv_sight *sight, const struct place *place, const struct caller *caller,
                           struct bytes key)
 {
-	if (!caller_is_trusted(caller) && top_is_of_kubernetes(place->prefix))
+	if (top_is_of_kubernetes(place->prefix) && !certificate_opens(sight, caller, place->prefix))
 		return false;
-	return caller_is_free(caller, place->is_open, place->stored) && !key_is_obeyed(sight, key);
+	return caller_is_free(sight, caller, key, place->is_open, place->stored);
 }
 
 static bool place_permits(const struct place *place, const struct caller *caller, unsigned want)
 {
 	return place->is_readable && acl_permits(&place->attr, want, caller);
-}
-
-/* The directory of a key. The key of a directory is in itself. Empty: none. */
-static struct bytes directory_of(struct bytes key)
-{
-	while (key.size > 0 && key.data[key.size - 1] != '/')
-		key.size--;
-	return key;
-}
-
-static struct bytes directory_above(struct bytes prefix)
-{
-	return directory_of(bytes_of(prefix.data, prefix.size - 1));
 }
 
 /* ---- the law ---- */
@@ -127,6 +161,15 @@ static bool law_list(const struct kv_sight *sight, const struct caller *caller, 
 	return place_permits(&place, caller, ACCESS_READ) || place_is_free(sight, &place, caller, prefix);
 }
 
+/* A closed top still lets Kubernetes make its directory, and lets clients delete the keys that they share there. */
+static bool top_admits(const struct kv_sight *sight, const struct caller *caller, struct bytes key,
+                       const struct kv_record *removed)
+{
+	return sight->version >= KV_CLUSTER_SAFE &&
+	       ((removed != NULL && removed->is_open) ||
+	        (top_is_in_kubernetes(key) && certificate_opens(sight, caller, key)));
+}
+
 static bool law_change(const struct kv_sight *sight, const struct caller *caller, struct bytes key,
                        const struct kv_record *removed)
 {
@@ -143,7 +186,8 @@ static bool law_change(const struct kv_sight *sight, const struct caller *caller
 		place = place_read(sight, directory_above(missing), &arena);
 	}
 	if (top >= KV_TOP_CLOSED)
-		place.is_open = top == KV_TOP_SHARED && place_is_fresh_top(&place);
+		place.is_open =
+		    place_is_fresh_top(&place) && (top == KV_TOP_SHARED || top_admits(sight, caller, key, removed));
 	/* On the mount, a new directory takes the name of a file. So it needs the right to remove the file. */
 	if (missing.size != 0 &&
 	    sight->record(sight->state, bytes_of(missing.data, missing.size - 1), &arena, &hidden) == ERR_OK)
@@ -153,7 +197,7 @@ static bool law_change(const struct kv_sight *sight, const struct caller *caller
 	if (removed == NULL)
 		return place_permits(&place, caller, ACCESS_ADD);
 	struct attr file;
-	bool has_owner = attr_of_file(removed, &file) == ERR_OK;
+	bool has_owner = attr_of_file_plain(removed, &file) == ERR_OK;
 	return place.is_readable && access_may_unlink(&place.attr, has_owner ? &file : &place.attr, caller);
 }
 
@@ -175,9 +219,9 @@ static bool law_use(const struct kv_sight *sight, const struct caller *caller, c
 		return false;
 	if (record_is_free(sight, caller, record))
 		return true;
-	if (attr_of_file(record, &attr) != ERR_OK)
+	if (attr_of_file_plain(record, &attr) != ERR_OK)
 		return false;
-	attr.gid = law_gid(sight, &attr, record->attr);
+	law_adjust(sight, record->key, record, &attr);
 	switch (want) {
 	case KV_WANT_READ:
 		return acl_permits(&attr, ACCESS_READ, caller);
@@ -191,5 +235,18 @@ static bool law_use(const struct kv_sight *sight, const struct caller *caller, c
 	return false;
 }
 
-const struct kv_law object_law = {
-    .search = law_search, .list = law_list, .change = law_change, .use = law_use, .is_transient = top_is_transient};
+/* Everybody can replace the files of such a directory on the mount, too. Only root can make one. */
+static bool law_shares(const struct kv_record *marker)
+{
+	struct attr attr;
+	return marker->attr.size != 0 && attr_decode(marker->attr, &attr) == ERR_OK && attr.uid == 0 &&
+	       (attr.mode & ATTR_PERMISSIONS) == ACCESSPERMS;
+}
+
+const struct kv_law object_law = {.search = law_search,
+                                  .list = law_list,
+                                  .change = law_change,
+                                  .use = law_use,
+                                  .is_transient = top_is_transient,
+                                  .shares = law_shares,
+                                  .follow_users = concealed_follow_users};

@@ -7,10 +7,11 @@
  * Permissions do not count for
  *
  *   - an open record or directory (kv_record.is_open), because clients share it as in etcd;
- *   - a client on another machine that has a certificate, as long as nobody has given the record attributes
- *     (the store asks for a client of this machine as both: store/auth/judge.h);
- *   - new names at the top, if the top directory has the permissions of a fresh one: root's, 0755. The root of
- *     every mount is such a top (enum kv_top).
+ *   - new names at the top, until the cluster has a mount (enum kv_top), if the top directory has the permissions of
+ *     a fresh one: root's, 0755;
+ *   - a client with a certificate, for some records without attributes: those that no mount shows, those in a
+ *     directory of nobody, and those of Kubernetes if the certificate is for it. The store asks for a client of this
+ *     machine both as its user and as a client on another machine (store/auth/judge.h).
  *
  * They always count at and below names that root's programs obey (store/object/top.h).
  */

@@ -4,6 +4,8 @@ libobject_a_SOURCES = \
 	store/object/access.c store/object/access.h \
 	store/object/acl.c store/object/acl.h \
 	store/object/attr.c store/object/attr.h \
+	store/object/closing.c store/object/closing.h \
+	store/object/concealed.c store/object/concealed.h \
 	store/object/law.c store/object/law.h \
 	store/object/lock_record.c store/object/lock_record.h \
 	store/object/lock_set.c store/object/lock_set.h \

@@ -233,6 +233,12 @@ bool top_is_of_kubernetes(struct bytes prefix)
 	return is;
 }
 
+bool top_is_in_kubernetes(struct bytes key)
+{
+	const uint8_t *slash = key.size > 1 ? memchr(key.data + 1, '/', key.size - 1) : NULL;
+	return slash != NULL && top_is_of_kubernetes(bytes_of(key.data, (size_t)(slash - key.data) + 1));
+}
+
 static bool op_changes_compaction_key(const struct kv_op *op, const void *context)
 {
 	const bool *exists = context;
@@ -262,10 +268,7 @@ bool top_changes_compaction_key(const struct kv_txn *txn, bool exists)
 bool top_is_transient(const struct kv_record *record)
 {
 	struct bytes key = record->key;
-	if (key.size == 0 || key.data[0] != '/')
-		return true;
-	const uint8_t *slash = memchr(key.data + 1, '/', key.size - 1);
-	if (slash != NULL && top_is_of_kubernetes(bytes_of(key.data, (size_t)(slash - key.data) + 1)))
+	if (key.size == 0 || key.data[0] != '/' || top_is_in_kubernetes(key))
 		return true;
 	return record->is_open && !top_is_obeyed(key);
 }

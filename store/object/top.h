@@ -12,6 +12,8 @@ bool top_is_obeyed(struct bytes key);
 
 /* A directory in which Kubernetes keeps its objects, secrets too. Without attributes of its own, it is root's alone. */
 bool top_is_of_kubernetes(struct bytes prefix);
+/* The key is at or below such a directory. */
+bool top_is_in_kubernetes(struct bytes key);
 
 /* The API servers of Kubernetes agree on compactions through this key, and crash if it disappears. */
 #define TOP_COMPACTION_KEY BYTES_LITERAL("compact_rev_key")

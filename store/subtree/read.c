@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads what is, or was, at and below a path. */
+#include "store/object/concealed.h"
 #include "store/subtree/match.h"
 
 #include "base/when.h"
@@ -134,6 +135,7 @@ enum err tree_attr(const struct kv_record *record, struct attr *ret_attr)
 		return attr_of_file(record, ret_attr);
 	struct attr attr = {.mode = ATTR_MODE_DIRECTORY};
 	enum err err = record->attr.size != 0 ? attr_decode(record->attr, &attr) : ERR_OK;
+	concealed_apply(record->key, record, &attr);
 	if (err == ERR_OK)
 		*ret_attr = attr;
 	return err;

@@ -4,7 +4,7 @@
 #include "store/object/xattr.h"
 #include "store/subtree/match.h"
 
-/* For a directory that clients made, a certificate is enough: see store/object/law.h. */
+/* A certificate can open a directory that clients made: see store/object/law.h. */
 static enum err sight_passes(const struct tree_sight *sight, struct bytes directory, bool *ret_passes)
 {
 	AUTO_ARENA struct arena arena;
@@ -15,8 +15,9 @@ static enum err sight_passes(const struct tree_sight *sight, struct bytes direct
 	enum err err = kv_look_at(sight->view, directory, sight->revision, &arena, &marker);
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
 		err = attr_of_directory(directory, &(struct kv_directory){0}, &marker, &attr);
-	*ret_passes = err == ERR_OK && (access_owns_or_may(&attr, want, sight->user) ||
-	                                (sight->user->is_certified && marker.attr.size == 0));
+	*ret_passes = err == ERR_OK && access_owns_or_may(&attr, want, sight->user);
+	if (err == ERR_OK && !*ret_passes && sight->user->is_certified && marker.attr.size == 0)
+		*ret_passes = kv_may_list(sight->view, sight->user, directory, tree_with(directory, '\0', &arena));
 	return err;
 }
 

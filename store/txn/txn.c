@@ -121,6 +121,13 @@ uint64_t slot_id(struct batch *batch, const struct slot *slot)
 	return branch != NULL && branch->exists ? branch->directory.id : batch->state.next_id++;
 }
 
+static bool marker_opens(const struct batch *batch, const struct kv_record *marker)
+{
+	const struct kv_law *law = batch->base->law;
+	return marker->is_open ||
+	       (batch->state.version >= KV_CLUSTER_SAFE && law != NULL && law->shares != NULL && law->shares(marker));
+}
+
 bool directory_opens(struct batch *batch, struct bytes prefix, bool at_top)
 {
 	const struct kv_sight sight = batch_sight(batch);
@@ -130,7 +137,7 @@ bool directory_opens(struct batch *batch, struct bytes prefix, bool at_top)
 			return top == KV_TOP_SHARED && at_top;
 		const struct branch *branch = batch_branch(batch, prefix);
 		if (branch->exists)
-			return branch->directory.marker ? batch_slot(batch, prefix)->record.is_open
+			return branch->directory.marker ? marker_opens(batch, &batch_slot(batch, prefix)->record)
 			                                : branch->directory.is_open;
 	}
 }

@@ -45,6 +45,9 @@ WITHOUT_USERS = [
     *_local("a local user on a member", "n1", USER, "http", "unix"),
     *_certificates("a certificate from `etcfs cert`", "alice", "root", "n3"),
     Caller("a certificate from `etcfs cert`", "n1", "https", USER, "alice"),
+    *_certificates("the certificate `kubernetes`", "kubernetes"),
+    Caller("the certificate `kubernetes`", "n1", "https", USER, "kubernetes"),
+    Caller("root in a container, over TCP", "n2", "http", 0),  # n2 cannot see the process, which counts the same
     *_certificates("a certificate from an external CA", "kubeadm", "pretender"),
     *_certificates("an administrator's certificate", "admin", "named"),
     *_local("root on a member", "n1", 0, "http", "unix", "control"),

@@ -91,6 +91,8 @@ FILES = [
     *_writes("/shared/", SHARED, ROLE),
     *_writes("/registry/", KUBERNETES, REST),
     *_writes("/sudoers.d/", ALL_FILES, REST),
+    _change("KV.Put", ALL_FILES, REST, {"key": "/put/by-root"}, what="that root has put"),
+    _change("KV.Put", ALL_FILES, REST, lambda site: {"key": site.unique("/top") + "/key"}, what="a top-level name"),
     Attempt("Node.list", ALL_FILES, REST, {"directory": "/closed/"}, shows="hidden-name"),
     Attempt("Node.tree", ALL_FILES, REST, lambda site: {"path": "/closed", "when": str(site.first_revision)},
             shows="hidden-name"),

@@ -92,7 +92,7 @@ class Site(Cluster):
         sh(f"'{BUILDDIR}/etcfs' cert init --dir {made}")
         for number in range(1, 5):
             sh(f"'{BUILDDIR}/etcfs' cert node --dir {made} n{number} 127.0.1.{number} {HERE if number == 1 else ''}")
-        for name in ("alice", "named", "app", "root"):
+        for name in ("alice", "kubernetes", "named", "app", "root"):
             sh(f"'{BUILDDIR}/etcfs' cert user --dir {made} {name}")
         for flags in ("--admin", ""):  # a renewal keeps it
             sh(f"'{BUILDDIR}/etcfs' cert user --dir {made} {flags} admin")
@@ -249,8 +249,11 @@ class Site(Cluster):
         save(n1 / "shadow", SECRET)
         os.chmod(n1 / "shadow", 0o600)
         os.mkdir(n1 / "sudoers.d")
+        os.mkdir(n1 / "shared")
+        os.chmod(n1 / "shared", 0o777)
+        self.admin("KV.Put", key="/put/by-root", value=SECRET)
         for key, caller in (("/shared/key", Caller("", "n1", "http")),
-                            ("/registry/secret", Caller("", "n1", "https", None, "alice"))):
+                            ("/registry/secret", Caller("", "n1", "https", None, "kubernetes"))):
             answer = self.session(caller)["gRPC"].call("KV.Put", {"key": key, "value": SECRET})
             if answer.error:
                 raise Failure(f"put {key}: {answer.error}")

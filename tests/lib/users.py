@@ -41,6 +41,7 @@ class User:
 
     def __init__(self, node, url=None, certificates=None):
         self.url, self.certificates, self.program = url or node.client_url, certificates, node.folder.parent / "etcfs"
+        self.node = node
         os.chmod(node.folder.parent, 0o755)  # lets the user reach the mount
         if not self.program.exists():
             shutil.copy(BUILDDIR / "etcfs", self.program)  # the user may not get to the build

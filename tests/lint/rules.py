@@ -23,7 +23,7 @@ PARTS = {
     "store": ["base/"],
     "store/object": ["base/", "store/kv.h"],
     "store/subtree": ["base/", "store/kv.h", "store/object/access.h", "store/object/acl.h", "store/object/attr.h",
-                      "store/object/xattr.h", "store/object/sync_attr.h"],
+                      "store/object/concealed.h", "store/object/xattr.h", "store/object/sync_attr.h"],
     "store/backup": ["base/", "base/tls/tls.h", "base/http_client/remote.h", "store/kv.h", "store/dump/dump.h",
                      "store/dump/load.h", "store/dump/fill.h", "store/object/attr.h", "store/object/lock_record.h",
                      "store/weight.h"],
@@ -46,12 +46,12 @@ PARTS = {
     "mountd/backups": ["base/", "store/backup/backup.h", "store/backup/source/seal.h", "replica/replica.h",
                        "store/kv.h"],
     "mountd/copy": ["base/", "replica/replica.h", "store/kv.h", "store/object/"],
-    "mountd/exposed": ["base/", "replica/replica.h", "store/kv.h", "store/object/"],
     "mountd/old_mount": ["base/", "replica/replica.h", "fs/mount/mountpoint.h"],
     "mountd": ["base/", "base/tls/tls.h", "raft/raft.h", "store/kv.h", "store/store.h", "store/raftlog/raftlog.h",
                "replica/replica.h", "store/object/law.h", "store/object/root.h", "fs/fs.h", "api/api.h",
                "store/object/profile.h", "store/backup/backup.h", "mountd/audit/audit.h", "mountd/backups/schedule.h",
-               "mountd/copy/copy.h", "mountd/exposed/exposed.h", "mountd/old_mount/old_mount.h",
+               "mountd/copy/copy.h", "store/object/closing.h", "store/object/concealed.h",
+               "mountd/old_mount/old_mount.h",
                "store/object/owners_walk.h", "store/object/sync_attr.h", "store/object/top.h"],
 }
 

@@ -45,6 +45,7 @@ MOUNT_TESTS = \
 	tests/mount/files/test_one_world.py \
 	tests/mount/files/test_other_keys.py \
 	tests/mount/files/test_owners.py \
+	tests/mount/files/test_granted.py \
 	tests/mount/files/test_permissions.py \
 	tests/mount/files/test_purge.py \
 	tests/mount/files/test_quota.py \
@@ -71,7 +72,6 @@ MOUNT_TESTS = \
 MOUNT_TESTS_ALONE = \
 	tests/mount/failures/test_no_quorum.py \
 	tests/mount/files/test_request_limit.py \
-	tests/mount/health/test_exposed.py \
 	tests/mount/health/test_reloaded.py
 # Edge cases, rare failures, whole matrices and soak tests.
 MOUNT_TESTS_EXHAUSTIVE = \
@@ -124,6 +124,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/files/test_paged_reads.py \
 	tests/mount/files/test_owners_convert.py \
 	tests/mount/files/test_permissions_matrix.py \
+	tests/mount/files/test_permissions_random.py \
 	tests/mount/files/test_read_leases_soak.py \
 	tests/mount/files/test_removed.py \
 	tests/mount/files/test_removed_modes.py \

@@ -23,7 +23,6 @@ struct index_entry {
 	struct index_version newest;
 	struct index_version compacted; /* the newest one at the compacted revision */
 	bool is_made;                   /* for restores: the compacted revision has put it, or a stand-in */
-	bool is_closed;                 /* for restores: see store/backup/etcd/closed.h */
 	uint32_t value_bytes;           /* of the newest one, with its key */
 	struct index_attributes *attributes, *last;
 	const Snapshot__Entry *folder; /* the directory that is no key; NULL: none */

@@ -13,7 +13,7 @@
 #include "base/memory.h"
 #include "base/proto.h"
 #include "base/visible.h"
-#include "store/backup/etcd/closed.h"
+#include "store/backup/etcd/private.h"
 #include "store/dump/fill.h"
 
 enum {
@@ -114,8 +114,6 @@ static enum err restore_role(struct restore *restore, struct bytes value)
 			return ERR_CORRUPT;
 		grants[at] = (struct kv_grant){(enum kv_right)(grant->right + 1), proto_bytes(grant->start),
 		                               proto_bytes(grant->end)};
-		if (restore->etcd->about.users_are_enabled && !restore->etcd->about.has_attributes)
-			closed_add(restore->etcd, grants[at].start);
 	}
 	if (role.grant_count > 1)
 		qsort(grants, role.grant_count, sizeof *grants, restore_grant_order);
@@ -222,14 +220,6 @@ static enum err restore_change(struct restore *restore)
 
 /* ---- records ---- */
 
-static void restore_close(struct restore *restore, const struct index_entry *entry, struct kv_record *record)
-{
-	if (!entry->is_closed)
-		return;
-	record->attr = closed_attr(entry->key, restore->options->now_ns, &restore->arena);
-	record->is_folder = entry->key.data[entry->key.size - 1] == '/';
-}
-
 static void restore_attributes(struct index_entry *entry, struct kv_record *record)
 {
 	while (entry->attributes != NULL && entry->attributes->next != NULL &&
@@ -257,8 +247,7 @@ static enum err restore_stand_in(struct restore *restore, const struct index_ent
 {
 	struct kv_record record = {
 	    .key = entry->key, .create_revision = 1, .mod_revision = 1, .version = 1, .is_open = true};
-	restore_close(restore, entry, &record);
-	return entry->is_made || record.is_folder ? ERR_OK : fill_record(restore->fill, &record);
+	return entry->is_made ? ERR_OK : fill_record(restore->fill, &record);
 }
 
 static enum err restore_refuse(struct restore *restore, const struct kv_record *record, int64_t revision)
@@ -307,7 +296,6 @@ static enum err restore_record(struct restore *restore, struct bolt_place place,
 		return restore_refuse(restore, &record, at->revision);
 	record.time_ns = restore->options->now_ns;
 	restore_attributes(entry, &record);
-	restore_close(restore, entry, &record);
 	if (at->revision <= restore->base)
 		return fill_record(restore->fill, &record);
 	if (at->revision == restore->compacted) {
@@ -317,8 +305,7 @@ static enum err restore_record(struct restore *restore, struct bolt_place place,
 	struct kv_event *event = restore_event(restore);
 	*event = (struct kv_event){.type = at->is_deletion ? KV_EVENT_DELETE : KV_EVENT_PUT, .record = record};
 	if (at->is_deletion)
-		event->record = (struct kv_record){
-		    .key = record.key, .mod_revision = at->revision, .is_folder = entry->is_closed && record.is_folder};
+		event->record = (struct kv_record){.key = record.key, .mod_revision = at->revision};
 	return err;
 }
 
@@ -385,46 +372,9 @@ static int restore_folder_order(const void *left, const void *right)
 	return (one > other) - (one < other);
 }
 
-/* A closed directory is there from the first revision that can be read, unless a key with its name is. */
-static void restore_close_folder(struct restore *restore, struct index_entry *entry)
-{
-	bool has_history = restore->options->revisions == LOAD_REVISIONS_KEPT;
-	if (entry->key.data[entry->key.size - 1] != '/' || (has_history ? entry->compacted : entry->newest).exists)
-		return;
-	struct arena *arena = &restore->etcd->arena;
-	int64_t revision = restore->base >= 1 ? 1 : 2, now_ns = restore->options->now_ns;
-	Snapshot__Entry *folder = arena_take(arena, sizeof *folder);
-	*folder = (Snapshot__Entry){.key = proto_data(entry->key),
-	                            .create_revision = revision,
-	                            .mod_revision = revision,
-	                            .version = 1,
-	                            .time_ns = now_ns,
-	                            .attr = proto_data(closed_attr(entry->key, now_ns, arena)),
-	                            .is_open = true};
-	entry->folder = folder;
-	if (restore->last < revision)
-		restore->last = revision;
-}
-
-static void restore_close_all(struct restore *restore)
-{
-	const struct index *index = &restore->etcd->index;
-	size_t count = restore->etcd->about.users_are_enabled ? closed_add_all(restore->etcd) : 0;
-	for (size_t at = 0; at < index->count; at++)
-		if (index->entries[at]->is_closed)
-			restore_close_folder(restore, index->entries[at]);
-	if (count != 0 || (restore->etcd->about.users_are_enabled && !restore->etcd->about.has_attributes))
-		log_warn("keys_closed",
-		         "names=%zu reason=\"the keys were protected by etcd roles, which do not apply on the mount\" "
-		         "consequence=\"the existing top-level names are readable only by root; new ones, and mounts "
-		         "with a deeper --root-key, are readable by all users\" remedy=\"on the mount, use chown or "
-		         "chmod 755 to grant access, or chmod 700 to restrict it\"",
-		         count);
-}
-
 static bool restore_has_folder(const struct index_entry *entry)
 {
-	return entry->folder != NULL && (entry->is_closed || !entry->newest.exists);
+	return entry->folder != NULL && !entry->newest.exists;
 }
 
 static void restore_find_folders(struct restore *restore)
@@ -461,7 +411,6 @@ static enum err restore_run(struct restore *restore, struct load_place *ret_plac
 		return err;
 	err = restore_users(restore);
 	restore->last = restore->etcd->about.revision;
-	restore_close_all(restore);
 	restore_find_folders(restore);
 	if (err == ERR_OK)
 		err = restore_records(restore);

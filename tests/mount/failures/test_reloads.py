@@ -56,12 +56,9 @@ def months_are_understood_and_minutes_cause_a_warning(site):
     site.write()
 
 
-def mistyped_paths_and_keys_cause_a_warning(site):
+def mistyped_paths_cause_a_warning(site):
     for changes, warning in (({"copy_to": "off"}, "not as a switch"), ({"backup_dir": "None"}, "not as a switch"),
-                             ({"copy_to": "./off"}, None), ({"allow_exposed_keys": "/a b, /c/"}, None),
-                             ({"allow_exposed_keys": "/a /b"}, "with commas"),
-                             ({"allow_exposed_keys": "/a, /b/*"}, "entry 2 contains a wildcard"),
-                             ({"allow_exposed_keys": site.node / "a"}, "without the mount point")):
+                             ({"copy_to": "./off"}, None)):
         words = [f"--{name.replace('_', '-')}={value}" for name, value in changes.items()]
         said = sh(shlex.join([*map(str, site.node.command()), "--check", *words]) + " 2>&1", cwd=site.folder)
         expect(warning in said if warning else "doubtful" not in said, f"{changes}: {said}")
@@ -95,5 +92,5 @@ def a_stop_cancels_a_reload_that_is_waiting(site):
 if __name__ == "__main__":
     run(Configured(), a_reload_waits_for_the_kernel_to_forget_its_names, only_new_doubtful_values_are_refused,
         months_are_understood_and_minutes_cause_a_warning,
-        mistyped_paths_and_keys_cause_a_warning, a_reload_fails_if_it_loses_the_mount,
+        mistyped_paths_cause_a_warning, a_reload_fails_if_it_loses_the_mount,
         a_stop_cancels_a_reload_that_is_waiting)

@@ -7,7 +7,6 @@ import os
 
 from lib import etcdctl
 from lib.cluster import Cluster
-from lib.faults import wait_ended, wait_finding
 from lib.harness import BUILDDIR, expect, save, sh, until
 from lib.runner import run
 from lib.users import GID, UID, User
@@ -22,12 +21,14 @@ class Site(Cluster):
         try:
             url, made = f"https://127.0.0.1:{self.ports.take()}", self.folder / "certificates"
             sh(f"{BUILDDIR}/etcfs cert init && {BUILDDIR}/etcfs cert node n1 127.0.0.1 &&"
-               f"{BUILDDIR}/etcfs cert user api && chmod 755 {made} && chown -R {UID} {made}/api", self.folder)
+               f"{BUILDDIR}/etcfs cert user kubernetes && {BUILDDIR}/etcfs cert user reader && chmod 755 {made} &&"
+               f"chown -R {UID} {made}/kubernetes {made}/reader", self.folder)
             self.node.options.update(listen_client_urls=f"{self.node.client_url},{url}", cert_file=made / "n1/node.crt",
                                      key_file=made / "n1/node.key", trusted_ca_file=made / "n1/ca.crt")
             self.start()
             until(lambda: self.node.status()["cluster_version"] >= 10, 30, "the cluster has the newest rules")
-            self.plain, self.certified = User(self.node), User(self.node, url, made / "api")
+            self.plain, self.certified = User(self.node), User(self.node, url, made / "kubernetes")
+            self.reader = User(self.node, url, made / "reader")
         except BaseException:
             self._clean()
             raise
@@ -71,17 +72,27 @@ def only_a_certificate_can_change_the_key_for_compactions(site):
     site.certified.does("etcdctl", "del", key)
 
 
-def the_remedy_for_another_prefix_keeps_the_api_server_working(site):
-    site.certified.does("etcdctl", "put", "compact_rev_key", "1")
-    site.certified.does("etcdctl", "put", "/cluster2/secrets/old", data="k8s\0")
-    wait_finding(site.node, "keys_exposed", "n1")
-    sh(site.node.status()["warning"].split(" run: ")[1])
+def another_prefix_needs_a_directory_of_nobody(site):
+    """Root's keys stand for those of an API server that runs as root on a member."""
+    site.certified.is_refused("etcdctl", "put", "/cluster2/secrets/new", "x")
+    sh(f"install -d -o nobody -m 700 {site.node / 'cluster2'}")
+    etcdctl.run(site.node, "put", "/cluster2/secrets/old", "x")
     for key in ("/cluster2/secrets/old", "/cluster2/secrets/new", "/cluster2/pods/new"):
-        site.certified.does("etcdctl", "put", key, data="k8s\0")
+        site.certified.does("etcdctl", "put", key, "x")
         site.plain.is_refused("etcdctl", "get", key)
-    wait_ended(site.node, "keys_exposed")
+        site.plain.is_refused("cat", f"{site.node.mount}{key}")
     site.certified.does("etcdctl", "del", "--prev-kv", "--prefix", "/cluster2/")
-    site.certified.does("etcdctl", "del", "compact_rev_key")
+
+
+def another_certificate_has_the_rights_of_nobody(site):
+    etcdctl.run(site.node, "put", SECRET, "x")
+    site.node.etcfs("put", "/sites/shop.conf", "root's")
+    expect("root's" in site.reader.does("etcfs", "get", "/sites/shop.conf"), "it reads a public file")
+    for command in (["etcfs", "put", "/sites/shop.conf", "x"], ["etcdctl", "put", "/sites/more.conf", "x"],
+                    ["etcfs", "ls", "--recursive", "/registry"], ["etcdctl", "put", "compact_rev_key", "1"],
+                    ["etcdctl", "compact", "2"]):
+        site.reader.is_refused(*command)
+    expect("etcfs cert user kubernetes" in site.reader.is_refused("etcdctl", "get", SECRET), "the advice")
 
 
 def a_role_can_grant_the_key_for_compactions(site):
@@ -114,5 +125,6 @@ def the_two_do_not_add_up_to_more(site):
 if __name__ == "__main__":
     run(Site(1, starts=False), the_certificate_opens_kubernetes, the_user_keeps_the_own_rights,
         the_two_do_not_add_up_to_more, only_a_certificate_can_change_the_key_for_compactions,
-        the_remedy_for_another_prefix_keeps_the_api_server_working, a_role_can_grant_the_key_for_compactions,
+        another_prefix_needs_a_directory_of_nobody, another_certificate_has_the_rights_of_nobody,
+        a_role_can_grant_the_key_for_compactions,
         needs=["etcdctl", "setpriv"])

@@ -115,6 +115,7 @@ class World:
 
     def __enter__(self):
         self.cluster.__enter__()
+        sh(f"install -d -o postgres -m 700 {self.cluster[1] / 'service'}")
         hosts = ",".join(f"127.0.0.1:{node.client_port}" for node in self.cluster)
         self.instances = [Instance(name, self.folder, self.ports, hosts) for name in ("p1", "p2")]
         return self

@@ -159,6 +159,7 @@ def may_change(site, user, key):
 
 def make_files(site):
     os.chmod(site.folder, 0o755)  # lets other users than root reach the mount
+    sh(f"install -d -m 777 {site.node / 'service'}")
     for folder, folder_mode in FOLDERS.items():
         os.mkdir(site.node / folder)
         for name, mode in FILES.items():
@@ -221,7 +222,8 @@ def a_stranger_is_nobody_to_files(site):
     expect(not allowed(stranger(site, "get", "/all/private"), "get"), "a stranger reads a private file")
     expect(allowed(stranger(site, "get", "/all/readable"), "get"), "a stranger cannot read a file for everybody")
     expect(not allowed(stranger(site, "put", "/all/readable", "y"), "put"), "a stranger writes a file of the mount")
-    expect(allowed(stranger(site, "put", "/service/demo/leader", "y"), "put"), "a stranger cannot use etcd")
+    expect(not allowed(stranger(site, "put", "/new/leader", "y"), "put"), "a stranger takes a top-level name")
+    expect(allowed(stranger(site, "put", "/service/demo/leader", "y"), "put"), "a stranger cannot share keys")
     expect(allowed(stranger(site, "del", "--prefix", "/service/"), "del"), "a stranger cannot delete such keys")
 
 

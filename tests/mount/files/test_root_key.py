@@ -8,7 +8,7 @@ import stat
 
 from lib import etcdctl
 from lib.cluster import Cluster, Node
-from lib.harness import expect, load, save, until
+from lib.harness import expect, load, save, sh, until
 from lib.runner import after, run
 from lib.users import UID, User
 
@@ -32,8 +32,8 @@ def is_roots(path):
 
 
 def has_the_rules_of_the_top(user, key):
-    user.does("etcdctl", "put", f"{key}/service/leader", "x")
-    for name in ("sudoers.d/x", "passwd"):
+    etcdctl.run(user.node, "put", f"{key}/motd", "x")
+    for name in ("new/leader", "sudoers.d/x", "passwd"):
         user.is_refused("etcdctl", "put", f"{key}/{name}", "x")
         user.is_refused("etcfs", "put", f"{key}/{name}", "x")
 
@@ -43,25 +43,28 @@ def the_root_is_roots_from_the_start(cluster):
     expect("root_key_unsafe" not in mount(cluster, "/site"), "a new directory is safe")
     has_the_rules_of_the_top(user, "/site")
     is_roots(n2.mount)
+    sh(f"install -d -m 777 {n2 / 'service'}")
+    user.does("etcdctl", "put", "/site/service/leader", "x")
     save(n2 / "nginx.conf", "x")
     user.is_refused("rm", "-f", n2 / "nginx.conf")
     user.is_refused("etcdctl", "del", "/site/nginx.conf")
     user.is_refused("etcdctl", "put", "/site/nginx.conf/below", "x")
     keys = user.does("etcdctl", "get", "--keys-only", "--prefix", "").split()
-    expect(keys == ["/site/nginx.conf", "/site/service/leader"], f"clients meet the mark: {keys}")
+    expect(keys == ["/site/motd", "/site/nginx.conf", "/site/service/leader"], f"clients meet the mark: {keys}")
     etcdctl.run(n1, "put", "/site/service/config", "x")
     user.does("etcdctl", "put", "/site/service/config", "shared")
     etcdctl.run(n1, "put", "/site/nginx/site.conf", "x")
     user.is_refused("etcdctl", "put", "/site/nginx/site.conf", "root's")
 
 
-def the_sticky_bit_closes_the_root(cluster):
+def the_permissions_of_the_root_decide(cluster):
     user = User(cluster[1])
     mount(cluster, "/site")
-    os.chmod(cluster[2].mount, 0o1755)
-    user.is_refused("etcdctl", "put", "/site/new/key", "x")
+    said = User(cluster[2]).is_refused("etcdctl", "put", "/site/users/key", "x")
+    expect(f"-m 700 {cluster[2].mount}/users" in said, said)
+    os.chmod(cluster[2].mount, 0o1777)
+    user.does("etcdctl", "put", "/site/users/key", "x")
     os.chmod(cluster[2].mount, 0o755)
-    user.does("etcdctl", "put", "/site/new/key", "x")
 
 
 @after(the_root_is_roots_from_the_start)
@@ -85,7 +88,7 @@ def the_rules_outlast_the_directory_and_a_backup(cluster):
 def nobody_owns_the_directories_above(cluster):
     user = User(cluster[1])
     mount(cluster, "/a/b")
-    user.does("etcdctl", "put", "/a/other", "x")
+    user.is_refused("etcdctl", "put", "/a/other", "x")
     has_the_rules_of_the_top(user, "/a/b")
     is_roots(cluster[1] / "a")
     user.is_refused("mv", cluster[1] / "a/b", cluster[1] / "a/c")
@@ -93,14 +96,16 @@ def nobody_owns_the_directories_above(cluster):
 
 def a_user_who_came_first_loses_the_root(cluster):
     user = User(cluster[1])
-    user.does("etcdctl", "put", "/first/come/cron.d/job", "x")
-    said = mount(cluster, "/first/come")
-    expect('root_key_unsafe key="/first/come/cron.d/job"' in said, said)
-    is_roots(cluster[1] / "first")
+    sh(f"install -d -m 777 {cluster[1] / 'open'}")
+    user.does("etcdctl", "put", "/open/first/come/cron.d/job", "x")
+    os.chmod(cluster[1] / "open", 0o755)
+    said = mount(cluster, "/open/first/come")
+    expect('root_key_unsafe key="/open/first/come/cron.d/job"' in said, said)
+    is_roots(cluster[1] / "open/first")
     is_roots(cluster[2].mount)
     shutil.rmtree(cluster[2] / "cron.d")
-    has_the_rules_of_the_top(user, "/first/come")
-    expect("root_key_unsafe" not in mount(cluster, "/first/come"), "the remedy helps")
+    has_the_rules_of_the_top(user, "/open/first/come")
+    expect("root_key_unsafe" not in mount(cluster, "/open/first/come"), "the remedy helps")
 
 
 def permissions_that_somebody_set_stay(cluster):
@@ -135,7 +140,7 @@ def a_node_without_a_quorum_claims_later(cluster):
 
 
 if __name__ == "__main__":
-    run(Cluster(2), the_root_is_roots_from_the_start, the_sticky_bit_closes_the_root,
+    run(Cluster(2), the_root_is_roots_from_the_start, the_permissions_of_the_root_decide,
         the_rules_outlast_the_directory_and_a_backup, nobody_owns_the_directories_above,
         a_user_who_came_first_loses_the_root, permissions_that_somebody_set_stay, kubernetes_stays_closed,
         a_node_without_a_quorum_claims_later, needs=["etcdctl", "setpriv"],

@@ -194,13 +194,13 @@ def what_roles_protected_is_closed(cluster):
         read = "setpriv --reuid 1000 --regid 1000 --clear-groups cat "
         for name in "db/password", "top", "web/later", f".etcfs/at/{revision}/db/password":
             expect(load(node / name) == "secret" and "denied" in sh(read + name, node.mount, status=1), name)
-        expect("keys_closed" in load(node.log), "the log says so")
-        expect(sh(f"chmod 755 db && {read} db/password", node.mount) == "secret", "its remedy works")
+        expect(sh(f"chmod 755 db && chmod 644 db/password && {read} db/password", node.mount) == "secret",
+               "root can publish a key")
     expect("error" not in ask(node, "auth/disable", log_in(node)), "users are disabled")
     get = f"setpriv --reuid 1000 --regid 1000 --clear-groups curl -s {node.client_url}/v3/kv/range -d "
     get += """'{"key": "L3dlYi9sYXRlcg=="}'"""  # /web/later
     expect("kvs" in json.loads(sh(get)), "without users, clients share the keys, as in etcd")
-    sh("chmod 500 web && chmod 700 web", node.mount)
+    sh("chmod 700 web", node.mount)
     expect("permission denied" in sh(get), "until the mode has changed")
 
 

@@ -1,0 +1,225 @@
+#!/usr/bin/env -S PYTHONPATH=tests python3 -B
+# SPDX-License-Identifier: Apache-2.0
+"""An etcd client gets what its user gets on the mount: who creates a top-level name, who counts as root, and what the
+mount shows of the keys that roles protect."""
+
+import os
+import re
+import shlex
+import stat
+
+from lib import etcdctl
+from lib.cluster import Cluster
+from lib.harness import expect, load, save, sh, until
+from lib.runner import Group, run_groups
+from lib.users import UID, User
+
+OTHER = "setpriv --reuid 6 --regid 12 --clear-groups"
+SECONDS = 30
+
+
+def _other_puts(node, key, status=0):
+    return sh(f"ETCDCTL_API=3 {OTHER} etcdctl --endpoints {node.client_url} put {key} other", status=status)
+
+
+def _permissions(path):
+    found = os.stat(path)
+    return found.st_uid, stat.S_IMODE(found.st_mode)
+
+
+# ---- top-level names ----
+
+def a_user_cannot_take_a_name_before_root(cluster):
+    user = User(cluster[2])
+    for key in "/sites/shop.conf", "/motd":
+        user.is_refused("etcdctl", "put", key, "x")
+        user.is_refused("etcfs", "put", key, "x")
+    user.is_refused("etcdctl", "put", "/sites/", "x")
+    user.is_refused("etcdctl", "lock", "/sites", "true")
+    user.does("etcdctl", "put", "sites/without-a-slash", "x")
+
+
+def the_logged_command_grants_a_directory(cluster):
+    node, user = cluster[1], User(cluster[1])
+    said = user.is_refused("etcdctl", "put", "/service/demo/leader", "x")
+    node.wait_logged("install -d")
+    command = re.search(r'(install -d [^"]*service)"', load(node.log))[1]
+    expect(command in said, f"the client is told the same: {said}")
+    sh(command)
+    for through in cluster:
+        User(through).does("etcdctl", "put", "/service/demo/leader", "x")
+        User(through).does("etcdctl", "del", "--prefix", "/service/")
+    _other_puts(node, "/service/demo/leader", status=1)
+
+
+def no_command_gives_away_what_is_roots(cluster):
+    user = User(cluster[1])
+    os.mkdir(cluster[1] / "nginx")
+    for key in "/nginx/site.conf", "/sudoers.d/x", "/etcfs-users/x", "/registry/x", "/a;reboot/x", "/../x":
+        said = user.is_refused("etcdctl", "put", key, "x")
+        expect("install" not in said, said)
+
+
+def only_root_can_share_a_directory(cluster):
+    node, user = cluster[1], User(cluster[1])
+    sh(f"install -d -m 777 {node / 'common'} && install -d -m 1777 {node / 'sticky'} && "
+       f"install -d -m 777 -o {UID} {node / 'users'}")
+    for folder, status in ("common", 0), ("sticky", 1), ("users", 1):
+        user.does("etcdctl", "put", f"/{folder}/deep/key", "x")
+        _other_puts(node, f"/{folder}/deep/key", status)
+    save(node / "common/roots", "x")
+    user.is_refused("etcdctl", "put", "/common/roots", "y")
+
+
+def what_clients_shared_before_the_first_mount_stays_shared(cluster):
+    node, user = cluster[1], User(cluster[1])
+    node.options["mount"] = None
+    node.start()
+    until(lambda: user.run("etcdctl", "put", "/present/key", "x")[0] == 0, SECONDS, "a user takes a name, as in etcd")
+    for key in "/top", "/gone/key", "/removed/key":
+        user.does("etcdctl", "put", key, "x")
+    many = [f"/many{number}/key" for number in range(300)]
+    for first in range(0, len(many), 100):
+        user.does("etcdctl", "txn", data="\n" + "".join(f"put {key} x\n" for key in many[first:first + 100]) + "\n\n")
+    user.does("etcdctl", "lock", "/locks/nightly", "true")
+    user.does("etcdctl", "del", "/gone/key")
+    etcdctl.run(node, "del", "/removed/key")
+    before = etcdctl.get(node, "/present/key")
+    node.stop()
+    node.options["mount"] = node.mount
+    node.start().wait_ready()
+    node.wait_logged(" ready ")
+    expect(etcdctl.get(node, "/present/key") == before, "the clients' keys are unchanged")
+    user.does("etcdctl", "del", "--prefix", "/many")
+    user.does("etcdctl", "del", "/present/key")
+    for key in "/present/again", "/gone/again", "/top", many[0], many[-1]:
+        _other_puts(node, key)
+    user.does("etcdctl", "lock", "/locks/nightly", "true")
+    user.does("etcdctl", "del", "/top")
+    for key in "/new/key", "/removed/key":
+        user.is_refused("etcdctl", "put", key, "x")
+
+
+def a_profile_stands_for_the_mounts_of_observers(cluster):
+    node, user = cluster[1], User(cluster[1])
+    node.options["mount"] = None
+    node.start()
+    until(lambda: user.run("etcdctl", "put", "/first/key", "x")[0] == 0, SECONDS, "a user takes a name, as in etcd")
+    node.etcfs("profile", "add", "web", "/first")
+    names = iter(range(10**6))
+    until(lambda: user.run("etcdctl", "put", f"/next{next(names)}/key", "x")[0] != 0, SECONDS, "the top is closed")
+    user.does("etcdctl", "put", "/first/key", "y")
+
+
+# ---- root ----
+
+def _in_container(node, *words, status):
+    """Another root directory with the same programs, and the host's network."""
+    box = node.folder / "box"
+    sh(f"mkdir -p {box}/usr {box}/proc && for name in bin lib lib64; do ln -sfn usr/$name {box}/$name; done")
+    command = shlex.join(["etcdctl", "--endpoints", node.client_url, *words])
+    script = f"mount --rbind /usr {box}/usr && mount -t proc proc {box}/proc && exec chroot {box} {command}"
+    return sh(shlex.join(["env", "ETCDCTL_API=3", "unshare", "--mount", "sh", "-c", script]), status=status)
+
+
+def root_in_a_container_is_nobody(cluster):
+    node = cluster[1]
+    sh("mkdir sudoers.d && echo s3cret >tls.key && chmod 600 tls.key && install -d -o nobody -m 700 boxed", node.mount)
+    for words in ("get", "/tls.key"), ("put", "/sudoers.d/box", "rule"), ("snapshot", "save", "/copy"):
+        said = _in_container(node, *words, status=None)
+        expect("s3cret" not in said and "counts as nobody, because it runs in a container" in said, said)
+    _in_container(node, "put", "/boxed/key", "x", status=0)
+
+
+def root_in_a_sandbox_or_with_many_connections_is_root(cluster):
+    node = cluster[1]
+    sh("echo s3cret >private && chmod 600 private", node.mount)
+    get = f"etcdctl --endpoints {node.client_url} get /private"
+    expect("s3cret" in sh(f"ETCDCTL_API=3 unshare --mount --pid --fork {get}"), "a sandboxed service is refused")
+    said = sh("curl -sS --parallel --parallel-immediate --parallel-max 200 -d '{\"key\":\"L3ByaXZhdGU=\"}' "
+              f"-H 'Connection: close' '{node.client_url}/v3/kv/range?[1-600]'")
+    expect(said.count('"kvs"') == 600, f"some connections of root were refused: {said[-500:]}")
+
+
+def a_daemon_that_cannot_see_the_process_says_so(cluster):
+    node = cluster[1]
+    node.options["mount"] = None
+    node.prefix += ["unshare", "--pid", "--mount-proc", "--kill-child"]
+    node.start()
+    until(lambda: node.etcfs("ls", "--json", "/", status=None).startswith("{"), SECONDS, "the node answers")
+    etcdctl.run(node, "put", "/greeting", "as in etcd")
+    said = etcdctl.run(node, "put", "/sudoers.d/x", "x", status=1)
+    expect("cannot see its process" in said and "--pid host" in said, said)
+    node.kill()
+
+
+# ---- roles ----
+
+def _enable_users(node):
+    for words in ("user add root:secret", "user grant-role root root", "user add app:secret", "role add app",
+                  "role grant-permission app readwrite --prefix /", "user grant-role app app", "auth enable"):
+        etcdctl.run(node, *words.split())
+
+
+def keys_of_clients_are_private_while_users_are_enabled(cluster):
+    first, second, user = cluster[1], cluster[2], User(cluster[1])
+    second.stop()
+    second.options["copy_to"] = copy = second.folder / "copy"
+    second.start().wait_ready()
+    sh("install -d -m 777 app && mkdir etc && echo public >etc/file", first.mount)
+    for key in "/app/old", "/app/edited", "/app/published", "/app/below/key":
+        user.does("etcdctl", "put", key, "s3cret")
+    etcdctl.run(first, "put", "/top", "s3cret")
+    save(first / "app/edited", "s3cret, by root's editor")
+    revision, old = etcdctl.revision(first), etcdctl.get(first, "/app/old")
+    for node in cluster:  # The kernel now has the old permissions in its cache.
+        expect(User(node).does("cat", node / "app/old", node / "app/below/key", node / "top"), "public so far")
+    until((copy / "files/top").exists, SECONDS, "the local copy has the key")
+    _enable_users(first)
+    user.does("etcdctl", "--user", "app:secret", "put", "/etc/new", "s3cret")
+    for node in cluster:
+        user.is_refused("cat", node / "etc/new")
+        for name in "app/old", "app/edited", "app/below/key", "top", f".etcfs/at/{revision}/app/old":
+            until(lambda: user.run("cat", node / name)[0] != 0, SECONDS, f"{name} is private on {node.name}")
+        expect("not permitted" in user.run("chmod", "644", node / "app/old")[1], "the last writer owns the key")
+        expect(user.does("cat", node / "etc/file") == "public\n", "root's own files stay as they are")
+        expect("below/key" not in user.does("cat", node / ".etcfs/log"), "the log names a private key")
+    until(lambda: _permissions(copy / "files/top") == (0, 0o600), SECONDS, "the local copy follows")
+    first.etcfs("export", "/app", first.folder / "exported")
+    expect(_permissions(first.folder / "exported/old") == (0, 0o600), "an export is private, too")
+    os.chmod(first / "app/published", 0o644)
+    user.does("etcdctl", "--user", "app:secret", "put", "/app/published", "for all")
+    expect(user.does("cat", second / "app/published") == "for all", "root can publish a key")
+    second.stop()
+    second.start().wait_ready()
+    user.is_refused("cat", second / "app/old")
+    etcdctl.run(first, "--user", "root:secret", "auth", "disable")
+    until(lambda: user.run("cat", second / "app/old")[0] == 0, SECONDS, "without users, the key is as before")
+    expect(etcdctl.get(first, "/app/old") == old, "etcd's clients saw no change")
+
+
+def the_root_of_a_mount_stays_readable(cluster):
+    node = cluster[1]
+    node.options["root_key"] = "/site/one"
+    node.start().wait_ready()
+    save(node / "motd", "public")
+    _enable_users(node)
+    etcdctl.run(node, "--user", "app:secret", "put", "/site/one/key", "s3cret")
+    node.stop()
+    node.start().wait_ready()
+    expect(User(node).does("cat", node / "motd") == "public", "users are locked out of the mount")
+    User(node).is_refused("cat", node / "key")
+
+
+if __name__ == "__main__":
+    run_groups(
+        Group(Cluster(2, bcrypt_cost=4), a_user_cannot_take_a_name_before_root, the_logged_command_grants_a_directory,
+              no_command_gives_away_what_is_roots, only_root_can_share_a_directory, root_in_a_container_is_nobody,
+              root_in_a_sandbox_or_with_many_connections_is_root, keys_of_clients_are_private_while_users_are_enabled),
+        *(Group(Cluster(1, starts=False, bcrypt_cost=4), case)
+          for case in (what_clients_shared_before_the_first_mount_stays_shared,
+                       a_profile_stands_for_the_mounts_of_observers, a_daemon_that_cannot_see_the_process_says_so,
+                       the_root_of_a_mount_stays_readable)),
+        needs=["etcdctl", "setpriv", "unshare", "curl"],
+        essential=[a_user_cannot_take_a_name_before_root, the_logged_command_grants_a_directory,
+                   root_in_a_container_is_nobody, keys_of_clients_are_private_while_users_are_enabled])
