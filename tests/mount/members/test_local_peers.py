@@ -77,6 +77,22 @@ def another_user_cannot_join_at_any_address(cluster):
     expect(list(node.members()) == [node.name], "nobody has joined")
 
 
+def a_node_without_a_peer_url_takes_only_added_members(cluster):
+    """Otherwise root in a container with the host's network could join it."""
+    node, joiner = cluster[1], Node("second", cluster.folder / "second", cluster.ports)
+    node.options["initial_cluster"] = None
+    node.start().wait_ready()
+    joiner.options.update(mount=None, initial_cluster=None, join="tcp://127.0.0.1:2380",
+                          listen_peer_urls=joiner.peer_url)
+    with _running(joiner):
+        expect(joiner.process.wait(scaled(SECONDS)) == WRONG_CONFIGURATION, "the joiner gives up")
+        joiner.wait_logged("first add it with 'etcfs member add'")
+    node.etcfs("member", "add", joiner.name, joiner.peer_url)
+    with _running(joiner):
+        joiner.wait_logged(" ready ")
+    node.kill()
+
+
 def _request_to_join(cluster):
     """Records what a daemon sends when it asks to join."""
     with socket.create_server(("127.0.0.1", 0)) as server:
@@ -136,5 +152,6 @@ if __name__ == "__main__":
     run_groups(Group(Cluster(1, starts=False), another_user_cannot_join_at_any_address),
                Group(Cluster(1, starts=False), a_user_who_has_disconnected_is_not_trusted,
                      nodes_of_one_ordinary_user_form_a_cluster_that_root_does_not_use),
+               Group(Cluster(1, starts=False), a_node_without_a_peer_url_takes_only_added_members),
                Group(Cluster(2), nothing_is_sent_to_a_user_who_listens_on_a_stopped_members_port),
                needs=["ip", "setpriv"], prepare=prepare)

@@ -24,7 +24,8 @@ static const uint32_t staff[] = {7, STAFF};
 #define CLIENT(id) .kind = CALLER_CLIENT, .uid = (id), .gid = (id)
 #define STRANGER .kind = CALLER_STRANGER, .uid = CALLER_NOBODY, .gid = CALLER_NOBODY
 static const struct caller alice = {CLIENT(ALICE)}, bob = {CLIENT(BOB), .groups = staff, .group_count = 2},
-                           carol = {CLIENT(CAROL)}, stranger = {STRANGER}, certified = {STRANGER, .is_certified = true};
+                           carol = {CLIENT(CAROL)}, stranger = {STRANGER},
+                           certified = {STRANGER, .is_certified = true, .opens_kubernetes = true};
 static const struct caller *const callers[] = {&alice, &bob, &carol, &stranger, &certified};
 enum { CALLERS = sizeof callers / sizeof *callers };
 
@@ -318,9 +319,36 @@ static void a_synced_key_has_group_zero_only_where_older_members_must_agree(void
 	const struct kv_record file = {.key = BYTES_LITERAL("/a"), .attr = attr_encode(&attr, &arena)};
 	assert_false(object_law.use(&sight, &user, &file, KV_WANT_READ));
 	sight.is_replicated = true;
+	assert_false(object_law.use(&sight, &user, &file, KV_WANT_READ));
+	sight.version = KV_CLUSTER_WHY;
 	assert_true(object_law.use(&sight, &user, &file, KV_WANT_READ));
 	assert_int_equal(attr_decode(file.attr, &attr), ERR_OK);
 	assert_true(bytes_equal(attr_encode(&attr, &arena), file.attr));
+}
+
+static enum err mounted_directory(void *state, struct bytes prefix, struct kv_directory *ret_directory)
+{
+	*ret_directory = (struct kv_directory){.marker = true};
+	return bytes_equal(prefix, KV_MOUNTED_KEY) ? ERR_OK : tree_directory(state, prefix, ret_directory);
+}
+
+/* The mark can be in the log before the version is raised, and 0.8.0 does not know it. */
+static void entries_of_older_versions_keep_their_rules(void **state)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct item items[] = {{"/sites/shop", 0, 0, 0, CLOSED}, {"/top", 0, ALICE, ALICE, OPEN}};
+	const struct caller reader = {STRANGER, .is_certified = true};
+	const struct kv_record file = record_of(&items[0], &arena);
+	struct tree tree = {items, COUNT(items)};
+	for (enum kv_cluster_version version = KV_CLUSTER_WHY; version <= KV_CLUSTER_SAFE; version++) {
+		const struct kv_sight sight = {tree_record, mounted_directory, &tree, version, true};
+		bool is_old = version < KV_CLUSTER_SAFE;
+		assert_int_equal(object_law.change(&sight, &alice, BYTES_LITERAL("/new/key"), NULL), is_old);
+		assert_int_equal(object_law.use(&sight, &reader, &file, KV_WANT_WRITE), is_old);
+		assert_int_equal(object_law.search(&sight, &reader, BYTES_LITERAL("/registry/")), is_old);
+		assert_true(object_law.change(&sight, &certified, BYTES_LITERAL("/registry/key"), NULL));
+		assert_true(object_law.change(&sight, &alice, BYTES_LITERAL("new/key"), NULL));
+	}
 }
 
 static void only_the_owner_recalls_a_removed_file(void **state)
@@ -468,6 +496,7 @@ int main(void)
 	    cmocka_unit_test(names_that_root_obeys_are_never_open),
 	    cmocka_unit_test(only_root_and_certified_clients_get_to_kubernetes),
 	    cmocka_unit_test(the_records_of_etcfs_are_for_nobody),
+	    cmocka_unit_test(entries_of_older_versions_keep_their_rules),
 	    cmocka_unit_test(only_the_owner_recalls_a_removed_file),
 	    cmocka_unit_test(the_answers_are_those_of_the_kernel),
 	};
