@@ -7,7 +7,7 @@ from functools import partial
 from etcd import Etcd
 from figures import Table, cpu_each, latency, median, per_second, ratio
 from machine import in_use
-from sides import ALL, FOLLOWER, KEYS, LEADER, Ours, fill, measured, settle, turns
+from sides import ALL, FOLLOWER, KEYS, LEADER, Ours, fill, measured, settle, turn, turns
 
 CLIENTS = ((1, 1), (10, 1), (10, 10), (100, 10))  # connections, parallel calls on each
 # Reads come first, because those of etcd are slower after many writes.
@@ -17,7 +17,7 @@ CALLS = {"read": ("range", LEADER), "read at a follower": ("range", FOLLOWER),
 SHOWN = {"read": ((1, 1), (10, 10)), "read at a follower": ((1, 1),), "watch": ((1, 1), (100, 10)),
          "transaction": ((10, 10),), "put": ((100, 10),)}
 VERSIONS, COMPACTION_SECONDS = 100_000, 3
-COPY_SECONDS = 40
+COPY_SECONDS = 300
 
 
 def calls(options):
@@ -25,14 +25,16 @@ def calls(options):
 
 
 def local_copy(options):
-    """A turn has to be long, because a busy node updates its copy rarely."""
+    """A busy node updates its copy rarely, so a fair turn is long. The speed of a machine drifts during that time, and
+    therefore both clusters get their puts simultaneously."""
     table = Table("Puts of 64 clients to 10,000 keys", "", "per s", "µs p50 / p99", "CPU µs")
     with in_use() as copying, in_use(copy_to=None) as plain:
         sides = Ours(copying), Ours(plain)
         settle(*sides)
         puts = partial(measured, "put", LEADER, (8, 8), amount=COPY_SECONDS // options.divisor)
-        for name, rounds in zip(("with the local copy", "without"), turns(options, sides, puts)):
-            table.row(name, per_second(rounds), latency(rounds), cpu_each(rounds))
+        with ThreadPoolExecutor() as pool:
+            for name, one in zip(("with the local copy", "without"), pool.map(partial(turn, puts), sides)):
+                table.row(name, per_second([one]), latency([one]), cpu_each([one]))
 
 
 def all_clients(options):
