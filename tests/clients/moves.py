@@ -169,6 +169,11 @@ def events(client, first):
     return [{**event, "value": event["value"][:50]} for event in etcdctl.watched(client, "/", first, "/last")]
 
 
+def with_settings(before):
+    """A node that gets etcd's data adds two revisions: that it has a mount, and how it stores owners."""
+    return {**before, "revision": before["revision"] + 2}
+
+
 def expect_moved(client, before, first, told):
     """The other side has the same state, tells old watches the same, and continues at the next revision."""
     expect_same(state(client), before)
@@ -208,7 +213,7 @@ def etcd_moves_to_etcfs(moves):
             must(client, "kv/compaction", revision=middle)
         before, told = state(client), events(client, first)
         node = moves.node(2, restore=moves.save(client), keep_revisions=True)
-        expect_moved(node, before, first, told)
+        expect_moved(node, with_settings(before), first, told)
     expect_passwords(node)
 
 
@@ -279,7 +284,7 @@ def a_key_that_is_too_long_is_named_and_can_be_deleted(moves):
         if compacts:
             must(client, "kv/compaction", revision=deleted)
         before, after = state(client), state(moves.node(2, restore=moves.save(client), keep_revisions=keeps))
-        expect_same(after, before if keeps else {**before, "revision": after["revision"]})
+        expect_same(after, with_settings(before) if keeps else {**before, "revision": after["revision"]})
     must(client, "auth/user/add", name="u" * 5000, password="x")
     said = refusal(moves, restore=moves.etcd.url)
     expect("the user uuu" in said and "delete it in etcd" in said, said)

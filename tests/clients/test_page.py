@@ -91,13 +91,13 @@ def saves_count_on_all_nodes_and_their_latency_on_one(cluster):
     start(cluster)
     writer, other = cluster[1], cluster[3]
     until(lambda: figure_of(other, "saves") == "0", SECONDS, "it sees the cluster")
-    before = writer.status()["revision"]
+    before, latency = writer.status()["revision"], figure_of(other, "latency")  # A new node announces its mount.
     for number in range(10):
         save(writer / "unmentionable", str(number))
     saves = int(writer.status()["revision"]) - int(before)
     until(lambda: figure_of(other, "saves") == str(saves), SECONDS, f"the page shows {saves} saves")
     expect(re.fullmatch(r"[\d.]+ [µm]?s", figure_of(writer, "latency")), page_of(writer))
-    expect(figure_of(other, "latency") == "–", page_of(other))
+    expect(figure_of(other, "latency") == latency, page_of(other))
     expect("unmentionable" not in page_of(writer) and str(cluster.folder) not in page_of(writer), page_of(writer))
 
 

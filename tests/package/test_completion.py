@@ -76,7 +76,8 @@ def words_of_the_cluster(cluster):
 def bash_asks_the_program(cluster):
     data = f"--data-dir {cluster[1].data}"
     for line, wanted in ((f"{data} get /nginx/a", r"/nginx/a\ b"), ("member dem", "demote"),
-                         (f"{data} get --revision=", "--revision=2"), ("setup /etc/pass", "/etc/passwd"),
+                         (f"{data} get --revision=", f"--revision={cluster[1].status()['revision']}"),
+                         ("setup /etc/pass", "/etc/passwd"),
                          ("cert init --dir /usr/shar", "/usr/share")):
         word = line.rsplit(" ", 1)[1]
         found = sh(f"PATH={PATH}; . {SCRIPTS}/etcfs; compopt() {{ :; }}; COMP_WORDS=(etcfs {line}); "

@@ -312,7 +312,7 @@ def closed_standard_streams_stay_closed(cluster):
     node = Node("mute", cluster.folder / "mute", cluster.ports)
     node.prefix += ["sh", "-c", 'exec "$@" <&- >&- 2>&-', "sh"]
     try:
-        node.start().wait_ready()
+        until(node.start().is_ready, 30, "the node is ready")  # It has no log that wait_ready() could read.
         streams = [os.readlink(f"/proc/{node.process.pid}/fd/{fd}") for fd in range(3)]
         expect(streams == ["/"] * 3, f"the daemon's standard streams are {streams}")
         node.stop()

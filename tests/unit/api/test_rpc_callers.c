@@ -13,7 +13,7 @@
 
 #define KV "/etcdserverpb.KV/"
 #define B(text) bytes_of_string(text)
-#define REMEDY "a client certificate for keys created by clients; for other files, change the permissions on the mount"
+#define REMEDY "change the permissions on the mount (see docs/permissions.md)"
 #define FILES ": use sudo, or " REMEDY
 #define DENIED "etcdserver: permission denied: user 1000 may not "
 
@@ -161,8 +161,9 @@ static void a_compaction_key_that_this_node_has_not_seen_is_not_deleted(void **s
 	assert_int_equal(answer->deleted, 1);
 	solo_precede_next(fixture_of(state)->replica, &create);
 	assert_refused(KV "DeleteRange", &delete, RPC_PERMISSION_DENIED,
-	               DENIED "write compact_rev_key: Kubernetes crashes if this key disappears, so leave it out of "
-	                      "the request; the API server itself needs a client certificate");
+	               DENIED
+	               "write compact_rev_key: Kubernetes crashes if this key disappears, so leave it out of "
+	               "the request; the API server itself needs the certificate from `etcfs cert user kubernetes`");
 	caller = &root;
 	answer = rpc_answer_of(KV "DeleteRange", &delete, &etcdserverpb__delete_range_response__descriptor);
 	assert_int_equal(answer->deleted, 1);
@@ -183,7 +184,7 @@ static void a_read_is_refused(void **state)
 		caller = at == 0 ? &user : &stranger;
 		const char *why = at == 0 ? DENIED "read /b" FILES
 		                          : "etcdserver: permission denied: a client on another machine may not read "
-		                            "/b: use a client on this machine, or " REMEDY;
+		                            "/b: use root on a member, or " REMEDY;
 		assert_refused(KV "Range", &one, RPC_PERMISSION_DENIED, why);
 		assert_refused(KV "Range", &all, RPC_PERMISSION_DENIED, why);
 		assert_refused(KV "RangeStream", &all, RPC_PERMISSION_DENIED, why);
@@ -295,7 +296,7 @@ static void only_root_calls_what_is_for_operators(void **state)
 	assert_refused(
 	    KV "Compact", &compact, RPC_PERMISSION_DENIED,
 	    "etcdserver: permission denied: a client on another machine may not call Compact: run the command as "
-	    "root on a node, or use a client certificate");
+	    "root on a node, or use the certificate from `etcfs cert user kubernetes`");
 	struct caller certified = stranger;
 	certified.is_certified = true;
 	caller = &certified;

@@ -330,7 +330,8 @@ static void the_help_names_every_flag_but_the_former_ones(void **state)
 {
 	char *text = printed_by(option_print_help_all);
 	for (enum option option = 0; option < OPTION_COUNT; option++) {
-		bool is_former = option == OPTION_SHARE_LEASE || option == OPTION_REUSE_DIRECTORY_ATTRIBUTES;
+		bool is_former = option == OPTION_SHARE_LEASE || option == OPTION_REUSE_DIRECTORY_ATTRIBUTES ||
+		                 option == OPTION_ALLOW_EXPOSED_KEYS;
 		assert_int_equal(strstr(text, option_flag(option)) == NULL, is_former);
 	}
 	free(text);
