@@ -44,8 +44,8 @@ const char *grant_advise(struct rpc_call *call, struct bytes key)
 	const struct bytes below = bytes_from(key, root.size - 1);
 	const char *name = arena_dup_string(&call->arena, bytes_from(below, 1));
 	size_t size = strspn(name, GRANT_PLAIN);
-	if (name[size] != '/' || size == 0 || name[0] == '.' || top_is_obeyed(below) || top_is_reserved(below) ||
-	    !grant_is_free(call, bytes_of(key.data, root.size + size + 1)))
+	if (name[size] != '/' || name[size + 1] == '\0' || size == 0 || name[0] == '.' || top_is_obeyed(below) ||
+	    top_is_reserved(below) || !grant_is_free(call, bytes_of(key.data, root.size + size + 1)))
 		return NULL;
 	return arena_format(
 	    &call->arena,

@@ -177,8 +177,8 @@ def a_user_can_check_too(site):
     with site.machines(1) as (a,):
         site.folder.chmod(0o755)
         folder = site[1] / "home"
-        sh(f"mkdir {folder}; chown 5005:5005 {folder}; cp {a.root}/bin/etcfs {a.root}/copy")
-        command = (f"cd {folder}; setpriv --reuid 5005 --regid 5005 --clear-groups env -u ETCFS_DATA_DIR "
+        sh(f"mkdir {folder}; chown 65534:65534 {folder}; cp {a.root}/bin/etcfs {a.root}/copy")
+        command = (f"cd {folder}; setpriv --reuid 65534 --regid 65534 --clear-groups env -u ETCFS_DATA_DIR "
                    "$ROOT/copy together --check 'grep good file' . sh -c 'echo WORD >file'")
         a.sh(command.replace("WORD", "good"))
         said = a.sh("export TMPDIR=$ROOT/run; chmod 777 $TMPDIR; " + command.replace("WORD", "bad"), status=1)

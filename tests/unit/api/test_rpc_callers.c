@@ -300,13 +300,16 @@ static void only_root_calls_what_is_for_operators(void **state)
 	struct caller certified = stranger;
 	certified.is_certified = true;
 	caller = &certified;
+	assert_refused(
+	    KV "Compact", &compact, RPC_PERMISSION_DENIED,
+	    "etcdserver: permission denied: a client on another machine may not call Compact: run the command as "
+	    "root on a node, or use the certificate from `etcfs cert user kubernetes`");
+	certified.opens_kubernetes = true;
 	rpc_answer_of(KV "Compact", &compact, &etcdserverpb__compaction_response__descriptor);
 	Etcdserverpb__PutRequest put = put_of("/private/new");
-	assert_refused(
-	    KV "Put", &put, RPC_PERMISSION_DENIED,
-	    "etcdserver: permission denied: a client on another machine may not write /private/new: enable etcd's "
-	    "authentication with a role for these keys (see docs/permissions.md), or change the permissions on the "
-	    "mount");
+	assert_refused(KV "Put", &put, RPC_PERMISSION_DENIED,
+	               "etcdserver: permission denied: a client on another machine may not write /private/new: use "
+	               "root on a member, or " REMEDY);
 }
 
 /* Otherwise everybody could keep a leader that is gone, whose key is in a closed directory. */
