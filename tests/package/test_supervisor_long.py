@@ -16,7 +16,7 @@ from recipes import wait_for
 from test_packages_long import PATIENCE, READY_SECONDS, Packages, former_package, repack, wait_healthy
 
 MAIN, DAEMON = "$(systemctl show --property MainPID --value etcfsd)", "$(cat /var/lib/etcfs/lock)"
-CONFIG = "mount = /etc.d\ndata-dir = /var/lib/etcfs\n"
+CONFIG = "mount = /etc.d\ndata-dir = /var/lib/etcfs\ncopy-to = /var/lib/etcfs-copy\n"
 DROP_IN = "/etc/systemd/system/etcfsd.service.d/test.conf"
 UNIT_GROUP = "system.slice/etcfsd.service"
 # The keys are a controller and the version of control groups.
@@ -42,7 +42,7 @@ class Supervised(Packages):
         save(machine / "etc/etcfsd.conf", CONFIG)
         self.install(machine, package)
         machine.run("systemctl daemon-reload && systemctl enable --now etcfsd && echo text >/etc.d/file")
-        wait_for(machine, "cat /var/lib/etcfs/copy/files/file", "text")
+        wait_for(machine, "cat /var/lib/etcfs-copy/files/file", "text")
         return machine
 
     def start_last(self):
