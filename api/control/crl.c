@@ -3,6 +3,7 @@
  * Distributes revocation lists through the file CRL_KEY, which is part of every profile. A thread of each node
  * merges the file into the node's own lists, and saves those to disk. If the file lacks one of them, a member that may
  * write stores it again. This publishes a new list, and also repairs a file that was deleted or rolled back.
+ * The leader adds the certificates of removed members to its own lists, and so publishes them in the same way.
  */
 #include <stdlib.h>
 #include <unistd.h>
@@ -126,6 +127,23 @@ static void crl_receive(struct crl *crl, struct kv_view *view, struct crl_state 
 	                            .enforced_revision = state->enforced_revision};
 }
 
+/* This cannot be undone, so it needs the present state, and the leader's view of the certificates that are in use. */
+static void crl_end_removed(struct crl *crl)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct tls_published *published = crl->options.published;
+	const struct replica_place place = replica_place(crl->replica);
+	if (place.leader_id != place.member_id ||
+	    replica_ended_certificates(crl->replica, published, &arena).count == 0 ||
+	    replica_barrier_wait(crl->replica, clock_steady_ns() + CRL_CALL_MS * CLOCK_NS_PER_MS) != ERR_OK)
+		return;
+	const struct replica_serials ended = replica_ended_certificates(crl->replica, published, &arena);
+	for (size_t at = 0; at < ended.count; at++) {
+		tls_published_end(published, ended.items[at]);
+		log_info("certificate_ended", "serial=%s reason=\"its member was removed\"", ended.items[at]);
+	}
+}
+
 /* ---- storing ---- */
 
 static uint64_t crl_new_id(void *replica)
@@ -219,6 +237,7 @@ static enum err crl_store(struct crl *crl, struct kv_view *view)
 static void crl_pass(struct crl *crl)
 {
 	struct crl_state state = crl_state(crl);
+	crl_end_removed(crl);
 	struct kv_view *view = kv_view_open(replica_kv(crl->replica));
 	crl_receive(crl, view, &state);
 	if (crl->save_ms != 0 && clock_steady_ms() >= crl->save_ms) {
@@ -352,9 +371,12 @@ void control_crl(struct rpc_call *call)
 	const struct crl_state state = crl_state(crl);
 	bool is_stored = state.has_list && !state.is_incomplete && state.err == ERR_OK &&
 	                 state.changes == tls_published_state(published).changes;
+	const struct replica_serials ended = replica_ended_certificates(crl->replica, published, &call->arena);
 	const Etcfs__Control__CrlResponse response = {
 	    .base = PROTO_BASE(etcfs__control__crl_response),
 	    .lists = proto_data(published != NULL ? tls_published_text(published, &call->arena) : BYTES_NONE),
+	    .n_ended = ended.count,
+	    .ended = (char **)ended.items,
 	    .revision = is_stored ? state.revision : 0,
 	    .obstacle = (char *)(state.err != ERR_OK ? err_text(state.err) : "")};
 	rpc_reply(call, &response.base);

@@ -31,6 +31,19 @@ enum tls_kind certificate_kind(const X509 *certificate)
 	return is_admin ? TLS_KIND_ADMIN : TLS_KIND_OWN;
 }
 
+bool certificate_fits_peers(X509 *certificate)
+{
+	return X509_check_purpose(certificate, X509_PURPOSE_SSL_SERVER, 0) > 0 &&
+	       X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0) > 0 && !observer_is_meant(certificate);
+}
+
+bool tls_has_ended(const struct tls *tls)
+{
+	X509 *certificate = SSL_get0_peer_certificate(tls_session(tls));
+	return certificate != NULL &&
+	       published_ends(SSL_CTX_get_cert_store(SSL_get_SSL_CTX(tls_session(tls))), certificate);
+}
+
 enum tls_kind tls_kind(const struct tls *tls)
 {
 	return tls_is_certified(tls) ? certificate_kind(SSL_get0_peer_certificate(tls_session(tls))) : TLS_KIND_NONE;

@@ -121,20 +121,13 @@ static enum err context_refuse_key(const struct tls_options *options, struct pro
 	    options->cert_file, options->key_file);
 }
 
-/* The same CA may have made certificates for clients, and these must not pass for members. */
-static bool context_fits_peers(X509 *certificate)
-{
-	return X509_check_purpose(certificate, X509_PURPOSE_SSL_SERVER, 0) > 0 &&
-	       X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0) > 0 && !observer_is_meant(certificate);
-}
-
 /* Others would refuse it only later, and each in its own words. */
 static enum err context_check_uses(const struct tls_context *context, struct problem *problem)
 {
 	const struct tls_options *options = context->options;
 	X509 *certificate = SSL_CTX_get0_certificate(context->ssl);
 	struct tls_observer observer;
-	if (options->for_feed && (observer_read(certificate, &observer) || context_fits_peers(certificate)))
+	if (options->for_feed && (observer_read(certificate, &observer) || certificate_fits_peers(certificate)))
 		return ERR_OK;
 	if (options->for_feed)
 		return problem_set(problem,
@@ -147,7 +140,7 @@ static enum err context_check_uses(const struct tls_context *context, struct pro
 		    "%s: an observer or relay certificate can only be used with 'etcfsd --observe'; members, https "
 		    "ports and clients need one from 'etcfs cert node' or 'etcfs cert user'",
 		    options->cert_file);
-	if (!options->for_peers || context_fits_peers(certificate))
+	if (!options->for_peers || certificate_fits_peers(certificate))
 		return ERR_OK;
 	return problem_set(problem,
 	                   "%s: a member's certificate must be valid for both server and client authentication "
@@ -231,7 +224,7 @@ bool tls_context_trusts(const struct tls_context *context, X509 *certificate, ST
 		X509_STORE_CTX_set_flags(judge, X509_V_FLAG_NO_CHECK_TIME); /* see tls_other_expiry_s() */
 		X509_STORE_CTX_set_verify_cb(judge, chain_add_namesake);
 	}
-	is_good = is_good && X509_verify_cert(judge) == 1;
+	is_good = is_good && X509_verify_cert(judge) == 1 && !published_ends(store, certificate);
 	STACK_OF(X509) *chain = is_good ? X509_STORE_CTX_get0_chain(judge) : NULL;
 	for (int at = 0; at < sk_X509_num(chain) && is_good; at++)
 		is_good = !context_is_revoked(judge, sk_X509_value(chain, at));
@@ -246,10 +239,10 @@ static bool context_fits_other(SSL *ssl, X509 *certificate)
 	const struct tls_options *options = SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl));
 	struct tls_observer observer;
 	if (!options->for_feed)
-		return options->for_peers ? context_fits_peers(certificate) : !observer_is_meant(certificate);
+		return options->for_peers ? certificate_fits_peers(certificate) : !observer_is_meant(certificate);
 	if (observer_read(certificate, &observer))
 		return SSL_is_server(ssl) || observer.is_relay;
-	return !SSL_is_server(ssl) && context_fits_peers(certificate);
+	return !SSL_is_server(ssl) && certificate_fits_peers(certificate);
 }
 
 /* OpenSSL misses clientAuth or serverAuth in the certificate of an observer (check_purpose() in x509_vfy.c). Only this
@@ -270,8 +263,11 @@ static int context_judge_owner(X509_STORE_CTX *judge, SSL *ssl)
 {
 	const struct tls_options *options = SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl));
 	X509 *certificate = X509_STORE_CTX_get_current_cert(judge);
+	bool is_peer_port = options->for_peers && SSL_is_server(ssl); /* See tls_published_end(). */
 	if (!context_fits_other(ssl, certificate))
 		X509_STORE_CTX_set_error(judge, X509_V_ERR_INVALID_PURPOSE);
+	else if (!is_peer_port && published_ends(X509_STORE_CTX_get0_store(judge), certificate))
+		X509_STORE_CTX_set_error(judge, X509_V_ERR_CERT_REVOKED);
 	else if (!names_are_allowed(certificate, options))
 		X509_STORE_CTX_set_error(judge, X509_V_ERR_CERT_REJECTED);
 	else

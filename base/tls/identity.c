@@ -27,6 +27,18 @@ static struct tls_identity identity_of(const X509 *certificate)
 	return identity;
 }
 
+bool identity_is_serial(const char *text)
+{
+	size_t size = strlen(text);
+	return size != 0 && size <= TLS_SERIAL_BYTES_MAX && strspn(text, "0123456789ABCDEF") == size;
+}
+
+bool tls_identity_is_own(const struct tls_identity *identity)
+{
+	return bytes_have_prefix(bytes_of_string(identity->ca), BYTES_LITERAL(CERTIFICATE_CA_PREFIX)) &&
+	       identity_is_serial(identity->serial);
+}
+
 struct tls_identity tls_other_identity(const struct tls *tls)
 {
 	return identity_of(SSL_get0_peer_certificate(tls_session(tls)));

@@ -26,6 +26,8 @@ enum tls_fault tls_fault_of(long verdict, unsigned long error, bool *ret_by_othe
 #define CERTIFICATE_CA_PREFIX "etcfs CA "             /* of the common name of a CA that issue_ca() makes */
 #define CERTIFICATE_ADMIN_UNIT "etcfs administrators" /* the organizational unit in the subject of an administrator */
 enum tls_kind certificate_kind(const X509 *certificate);
+/* The same CA may have made certificates for clients, and these must not pass for members. */
+bool certificate_fits_peers(X509 *certificate);
 /* ---- chain.c ---- */
 /* Of all certificates that a context depends on, the one that expires first. */
 struct chain_expiry {
@@ -48,11 +50,28 @@ bool crl_is_signed_by(X509_CRL *list, X509 *ca);
 bool crl_has(X509_CRL *list, const ASN1_INTEGER *serial);
 /* False for a link that leads nowhere, and for a file that cannot be looked at: a list may be meant there. */
 bool crl_is_absent(const char *path);
+/* ---- ended.c ---- */
+/* A set of serial numbers of removed members. Starts as all zero. */
+struct ended {
+	struct arena arena;
+	struct map by_digest;
+	const char **serials; /* in the order in which they were added */
+	size_t count;
+};
+bool ended_has(const struct ended *ended, const char *serial);
+bool ended_add(struct ended *ended, const char *serial); /* False: it is no news. */
+/* Adds those that the text lists. */
+void ended_read(struct ended *ended, struct bytes text);
+/* Returns the text, followed by a comment line for each serial number. */
+struct bytes ended_append(const struct ended *ended, struct bytes text, struct arena *arena);
+void ended_fini(struct ended *ended);
 /* ---- expiry.c ---- */
 /* As tls_other_expiry_s(), once the other side's certificate is verified. */
 int64_t expiry_of_other(SSL *ssl);
 /* No session is resumed after that time. */
 void expiry_limit_tickets(SSL_CTX *context);
+/* ---- identity.c ---- */
+bool identity_is_serial(const char *text); /* as issue_serial() writes it */
 /* ---- issue.c: ERR_INVALID with the problem ---- */
 /* Begins as all zero, and is closed after a failure, too. */
 struct issue_ca {
@@ -104,6 +123,8 @@ void published_add_user(struct tls_published *published, struct tls_files *files
 unsigned published_generation(struct tls_published *published);
 /* Adds the lists that one of the context's CAs has signed, and sets its generation. */
 void published_apply(struct tls_published *published, struct tls_context *context);
+/* Whether the lists that were applied to the store's context end this certificate by now. */
+bool published_ends(X509_STORE *store, X509 *certificate);
 /* ---- revoked.c ---- */
 /* The certificates that a context rejects. Starts as all zero, and does not change once the context is in use. */
 struct revoked {

@@ -10,14 +10,18 @@
 #include "base/memory.h"
 #include "base/tls/private.h"
 
-enum { PUBLISHED_USERS_MAX = 3 }; /* the ports for members, observers and clients */
+enum {
+	PUBLISHED_USERS_MAX = 3,  /* the ports for members, observers and clients */
+	PUBLISHED_STORE_SLOT = 0, /* the application's data in an X509_STORE */
+};
 
 struct tls_published {
 	struct tls_files *users[PUBLISHED_USERS_MAX];
 	size_t user_count;
-	atomic_uint generation; /* grows when `lists` changes */
-	pthread_mutex_t mutex;  /* protects the lists; a leaf */
+	atomic_uint generation; /* grows when one of the next two changes */
+	pthread_mutex_t mutex;  /* protects them; a leaf */
 	STACK_OF(X509_CRL) * lists;
+	struct ended ended;
 };
 
 /* ---- sets of lists ---- */
@@ -105,6 +109,7 @@ struct tls_published *tls_published_new(void)
 void tls_published_free(struct tls_published *published)
 {
 	sk_X509_CRL_pop_free(published->lists, X509_CRL_free);
+	ended_fini(&published->ended);
 	pthread_mutex_destroy(&published->mutex);
 	free(published);
 }
@@ -121,6 +126,7 @@ void tls_published_load(struct tls_published *published, struct bytes text)
 			X509_CRL_free(list);
 	}
 	sk_X509_CRL_free(lists);
+	ended_read(&published->ended, text);
 }
 
 void published_add_user(struct tls_published *published, struct tls_files *files)
@@ -137,9 +143,33 @@ unsigned published_generation(struct tls_published *published)
 struct bytes tls_published_text(struct tls_published *published, struct arena *arena)
 {
 	pthread_mutex_lock(&published->mutex);
-	struct bytes text = lists_write(published->lists, arena);
+	struct bytes text = ended_append(&published->ended, lists_write(published->lists, arena), arena);
 	pthread_mutex_unlock(&published->mutex);
 	return text;
+}
+
+void tls_published_end(struct tls_published *published, const char *serial)
+{
+	pthread_mutex_lock(&published->mutex);
+	atomic_fetch_add(&published->generation, ended_add(&published->ended, serial));
+	pthread_mutex_unlock(&published->mutex);
+}
+
+bool tls_published_has_ended(struct tls_published *published, const char *serial)
+{
+	pthread_mutex_lock(&published->mutex);
+	bool has_ended = ended_has(&published->ended, serial);
+	pthread_mutex_unlock(&published->mutex);
+	return has_ended;
+}
+
+bool published_ends(X509_STORE *store, X509 *certificate)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct tls_published *published = X509_STORE_get_ex_data(store, PUBLISHED_STORE_SLOT);
+	return published != NULL && certificate_kind(certificate) != TLS_KIND_FOREIGN &&
+	       tls_published_has_ended(published, issue_serial(certificate, &arena)) &&
+	       certificate_fits_peers(certificate);
 }
 
 /* The context gets its own copies, because OpenSSL sorts a list when it first searches it. */
@@ -148,6 +178,10 @@ void published_apply(struct tls_published *published, struct tls_context *contex
 	AUTO_ARENA struct arena arena = {0};
 	unsigned generation = published_generation(published);
 	X509_STORE *store = SSL_CTX_get_cert_store(tls_context_ssl(context));
+	if (X509_STORE_get_ex_data(store, PUBLISHED_STORE_SLOT) == NULL) { /* A fork shares a store that is in use. */
+		bool is_set = X509_STORE_set_ex_data(store, PUBLISHED_STORE_SLOT, published) == 1;
+		check(is_set); /* fails only without memory */
+	}
 	STACK_OF(X509_CRL) *lists = lists_read(tls_published_text(published, &arena));
 	STACK_OF(X509) *cas = X509_STORE_get1_all_certs(store);
 	for (int at = 0; at < sk_X509_CRL_num(lists); at++) {
@@ -194,13 +228,19 @@ struct tls_published_merge tls_published_merge(struct tls_published *published, 
 	struct tls_published_merge merge = {0};
 	STACK_OF(X509_CRL) *lists = lists_read(text);
 	STACK_OF(X509) *cas = published_cas(published);
+	struct ended listed = {0};
 	bool is_incomplete;
+	ended_read(&listed, text);
 	pthread_mutex_lock(&published->mutex);
-	merge.valid_count = lists_merge(published->lists, lists, cas, &merge.has_news);
+	merge.valid_count = lists_merge(published->lists, lists, cas, &merge.has_news) + listed.count;
+	for (size_t at = 0; at < listed.count; at++)
+		merge.has_news |= ended_add(&published->ended, listed.serials[at]);
 	atomic_fetch_add(&published->generation, merge.has_news);
 	lists_merge(lists, published->lists, cas, &is_incomplete);
-	merge.completed = is_incomplete ? lists_write(lists, arena) : BYTES_NONE;
+	if (is_incomplete || listed.count < published->ended.count)
+		merge.completed = ended_append(&published->ended, lists_write(lists, arena), arena);
 	pthread_mutex_unlock(&published->mutex);
+	ended_fini(&listed);
 	sk_X509_pop_free(cas, X509_free);
 	sk_X509_CRL_pop_free(lists, X509_CRL_free);
 	return merge;

@@ -5,6 +5,7 @@ libtls_a_SOURCES = \
 	base/tls/chain.c \
 	base/tls/context.c \
 	base/tls/crl.c \
+	base/tls/ended.c \
 	base/tls/expiry.c \
 	base/tls/fault.c \
 	base/tls/files.c \

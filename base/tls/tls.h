@@ -88,6 +88,8 @@ struct tls_identity {
 	char serial[TLS_SERIAL_BYTES_MAX + 1];
 	char ca[TLS_CA_BYTES_MAX + 1]; /* the issuer's common name */
 };
+/* Whether its CA was made by issue_ca(), so that its random serial number alone identifies it. */
+bool tls_identity_is_own(const struct tls_identity *identity);
 struct tls_identity tls_context_identity(const struct tls_context *context);
 /* The names of the CAs in its file that issue certificates, with the newest one last. Returns their number. */
 size_t tls_context_cas(const struct tls_context *context, struct arena *arena, const char ***ret_names);
@@ -128,7 +130,9 @@ struct tls_files_state tls_files_state(struct tls_files *files, struct arena *ar
  *
  * Invariants:
  *  1. A list counts only if a CA that the node trusts has signed it. Anything else is ignored.
- *  2. A list is only replaced by one of the same CA that has all its entries. Numbers and dates play no part. */
+ *  2. A list is only replaced by one of the same CA that has all its entries. Numbers and dates play no part.
+ *  3. The certificates of removed members are listed without a signature, as comments. They can end only a node's
+ *     certificate from a CA of issue_ca(), and are never dropped. */
 struct tls_published;
 
 /* These four are for the start and the end. tls_published_load() takes an earlier result of tls_published_text(). */
@@ -142,8 +146,12 @@ void tls_files_heed(struct tls_files *files, struct tls_published *published);
 struct bytes tls_published_text(struct tls_published *published, struct arena *arena);
 /* Whether the text has a list that counts. */
 bool tls_published_accepts(struct tls_published *published, struct bytes text);
+/* Ends the certificate of a removed member. New handshakes fail immediately, except at the peer port, whose caller
+ * asks tls_has_ended(), so that it can tell that machine of its removal. */
+void tls_published_end(struct tls_published *published, const char *serial);
+bool tls_published_has_ended(struct tls_published *published, const char *serial);
 struct tls_published_merge {
-	size_t valid_count;     /* of the lists in the text */
+	size_t valid_count;     /* of the lists and the ended certificates in the text */
 	bool has_news;          /* for the node */
 	struct bytes completed; /* the text's lists, and those of the node that it lacks; empty: it lacks none */
 };
@@ -234,6 +242,8 @@ const char *tls_common_name(const struct tls *tls);
 /* For an open session: whether this context, too, trusts the CA of the other side's certificate, and no list of it
  * revokes the certificate. A resumed session has no intermediates: then they must be among the CAs. */
 bool tls_is_trusted(const struct tls *tls, const struct tls_context *context);
+/* For an open session: whether the other side's certificate is that of a removed member. */
+bool tls_has_ended(const struct tls *tls);
 /* For an open session, also a resumed one: the earliest expiry in the other side's chain of certificates, in seconds
  * since 1970. TLS_NO_EXPIRY: it has shown none. The caller ends the session then. */
 int64_t tls_other_expiry_s(const struct tls *tls);

@@ -74,6 +74,10 @@ static enum cli_exit member_change(const struct invocation *invocation, Etcfs__C
 		control_print_json(stdout, &response->base, CONTROL_INDENTED);
 	else
 		member_print(&request, response);
+	if (response->keeps_certificate)
+		command_warn(
+		    "its certificate may still be valid, because it is from another CA, is shared, or was never "
+		    "recorded; unless you revoke it, the machine can join again");
 	return EXIT_OK;
 }
 
@@ -125,9 +129,13 @@ const struct command cmd_member_remove = {
     .arguments = {{.type = ARG_MEMBER}},
     .options = {OPT_TIMEOUT},
     .run = command_member_remove,
-    .help = "The member's daemon stops, and its data directory cannot be used again; the machine can rejoin\n"
-            "with an empty one. Removal is refused if too few of the remaining voters are running. In that\n"
-            "case, start one of them first, or replace a dead member with a new node:\n"
+    .help = "The member's daemon stops, and its data directory cannot be used again. Its certificate ends\n"
+            "too, if it is from etcfs setup or etcfs cert. To bring the machine back, stop etcfsd there, and\n"
+            "remove /etc/etcfsd.conf, /etc/etcfs-certificates and /var/lib/etcfs. Then add it as a new one:\n"
+            "  etcfs setup NAME=ADDRESS\n"
+            "\n"
+            "Removal is refused if too few of the remaining voters are running. In that case, start one of\n"
+            "them first, or replace a dead member with a new node:\n"
             "  etcfsd --join URL --replace NAME\n"
             "\n"
             "Examples\n"

@@ -30,6 +30,7 @@ struct setup {
 	bool creates_cluster;
 	bool has_preset;
 	const char *ca_directory;
+	const char *ended;  /* A text with the serial numbers of removed members, or NULL if no member was asked. */
 	const char *origin; /* for messages: where the setup file is read from */
 	struct setup_member members[COMMAND_ARGUMENTS_MAX];
 	size_t count;

@@ -2,6 +2,7 @@
 /* `etcfs setup` for machines that join an existing cluster, or replace one of its members. */
 #include <string.h>
 
+#include "base/proto.h"
 #include "base/quantity.h"
 #include "base/setting.h"
 #include "cli/cert/cert.h"
@@ -48,6 +49,21 @@ static const Etcfs__Control__StatusResponse *add_ask_members(const struct setup 
 	    client_ask(&node, "status", &request.base, setup->arena, &list) != EXIT_OK)
 		return NULL;
 	return list->n_members > 0 ? list : NULL;
+}
+
+/* A removed machine's setup file may still exist, but its certificate has ended. */
+static void add_ask_ended(struct setup *setup, const struct setup_node *own)
+{
+	struct problem ignored;
+	const struct invocation node = {.data_directory = setup_data_directory(setup, own), .problem = &ignored};
+	const Etcfs__Control__CrlRequest request = ETCFS__CONTROL__CRL_REQUEST__INIT;
+	const Etcfs__Control__CrlResponse *known;
+	if (!setup_machine_is_set_up(&setup->machine) ||
+	    client_ask(&node, "crl", &request.base, setup->arena, &known) != EXIT_OK)
+		return;
+	setup->ended = arena_dup_string(setup->arena, proto_bytes(known->lists));
+	for (size_t at = 0; at < known->n_ended; at++)
+		setup->ended = arena_format(setup->arena, "%s%s\n", setup->ended, known->ended[at]);
 }
 
 static const Etcfs__Control__Member *members_find(const Etcfs__Control__StatusResponse *list, const char *name)
@@ -288,6 +304,7 @@ enum err setup_add(struct setup *setup)
 		    setup_path(&setup->machine, setup->machine.config_file, setup->arena));
 	TRY(add_find_member(setup, &own, &member));
 	TRY(add_check(setup, &own));
+	add_ask_ended(setup, &own);
 	if (setup->self != NULL) {
 		struct setup_node node = add_node(setup, setup->self, &own, &member);
 		TRY(add_self(setup, &node));

@@ -104,7 +104,8 @@ static bool certificate_is_reusable(const struct setup *setup, const struct setu
 		/* A replacement must not inherit addresses that may now belong to other machines. */
 		bool has_extra_hosts = setup->invocation->replace != NULL && issued->host_count > wanted->host_count;
 		bool lasts = issued->expiry_s > soon_s || issued->expiry_s == list.items[0].expiry_s;
-		bool is_lost = strcmp(issued->serial, member->lost_serial ?: "") == 0;
+		bool is_lost = strcmp(issued->serial, member->lost_serial ?: "") == 0 ||
+		               strstr(setup->ended ?: "", issued->serial) != NULL;
 		return lasts && !is_lost && !has_extra_hosts && !issued->is_revoked && !issued->has_other_ca &&
 		       strcmp(issued->profile ?: "", wanted->profile ?: "") == 0 && certificate_covers(issued, wanted);
 	}

@@ -176,6 +176,26 @@ bool peer_channel_covers(struct peer_channel *channel, const char *host)
 	return covers;
 }
 
+struct tls_identity peer_channel_certificate(struct peer_channel *channel)
+{
+	if (channel->tls == NULL)
+		return (struct tls_identity){0};
+	pthread_mutex_lock(&channel->mutex);
+	const struct tls_identity certificate = tls_other_identity(channel->tls);
+	pthread_mutex_unlock(&channel->mutex);
+	return certificate;
+}
+
+bool peer_channel_is_of_removed(struct peer_channel *channel)
+{
+	if (channel->tls == NULL)
+		return false;
+	pthread_mutex_lock(&channel->mutex);
+	bool has_ended = tls_has_ended(channel->tls);
+	pthread_mutex_unlock(&channel->mutex);
+	return has_ended;
+}
+
 bool peer_channel_is_trusted(struct peer_channel *channel, const struct tls_context *context)
 {
 	if (channel->tls == NULL)

@@ -60,6 +60,9 @@ const struct refusal *peer_channel_refusal(struct peer_channel *channel);
 void peer_channel_names(struct peer_channel *channel, char names[TLS_NAMES_BYTES_MAX]);
 /* Whether the other side's certificate covers the host. */
 bool peer_channel_covers(struct peer_channel *channel, const char *host);
+/* As tls_other_identity() and tls_has_ended(). */
+struct tls_identity peer_channel_certificate(struct peer_channel *channel);
+bool peer_channel_is_of_removed(struct peer_channel *channel);
 /* As tls_is_trusted(). */
 bool peer_channel_is_trusted(struct peer_channel *channel, const struct tls_context *context);
 /* The same by the present files, which may have changed since the handshake began. */

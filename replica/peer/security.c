@@ -13,6 +13,9 @@ const struct refusal security_distrust = {
     "its certificate was revoked, or its CA is no longer in --peer-trusted-ca-file", "give that node a new certificate",
     REFUSAL_ANSWERED};
 
+const struct refusal security_removed = {"its certificate belongs to a member that was removed or replaced",
+                                         "stop etcfsd on that machine, or set it up again", REFUSAL_ANSWERED};
+
 const struct refusal security_hung_up = {"it has reset the connection", "if this continues, check that node's log",
                                          REFUSAL_NO_ANSWER};
 const struct refusal security_other_user = {

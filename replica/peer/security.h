@@ -37,5 +37,11 @@ extern const struct refusal security_other_user, security_unknown_user;
 extern const struct refusal security_hung_up;
 /* For a connection that was open when this node's files changed. */
 extern const struct refusal security_distrust;
+/* For the certificate of a removed member; and the same for that machine itself, when it asks to join. */
+extern const struct refusal security_removed;
+#define SECURITY_REMOVED_JOINER                                                                                        \
+	"this node's certificate belongs to a member that was removed or replaced; set this machine up again with a "  \
+	"new "                                                                                                         \
+	"file from 'etcfs setup NAME=ADDRESS', or give it a new certificate from 'etcfs cert node NAME ADDRESS'"
 /* by_other: the other node has refused this one. */
 const struct refusal *security_refusal(enum tls_fault fault, bool by_other);

@@ -242,6 +242,7 @@ static Store__Member *member_pack(const struct kv_member *member, struct arena *
 	message->peer_urls = (char *)member->peer_urls;
 	message->client_urls = (char *)member->client_urls;
 	message->seal_key = proto_data(member->seal_key);
+	message->certificate = (char *)(member->certificates ?: "");
 	return message;
 }
 
@@ -620,6 +621,7 @@ static enum err body_unpack(const Store__Command *message, struct arena *arena, 
 		    .peer_urls = message->member->peer_urls,
 		    .client_urls = message->member->client_urls,
 		    .seal_key = proto_bytes(message->member->seal_key),
+		    .certificates = message->member->certificate[0] != '\0' ? message->member->certificate : NULL,
 		};
 		return ERR_OK;
 	case STORE__COMMAND__BODY_LEASE_EXPIRE:

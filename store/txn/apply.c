@@ -410,10 +410,11 @@ static bool command_looks_back(struct batch *batch, const struct kv_command *com
 	case KV_COMMAND_SESSION:
 	case KV_COMMAND_LEASE_GRANT:
 	case KV_COMMAND_LEASE_CHECKPOINT:
-	case KV_COMMAND_MEMBER:
 	case KV_COMMAND_ALARM: /* alarms are written before the next entry: write_next */
 	case KV_COMMAND_USERS: /* so are users */
 		return false;
+	case KV_COMMAND_MEMBER: /* It changes a part of the row, and keeps what an earlier command has written. */
+		return true;
 	case KV_COMMAND_CONVERT:
 		return !HAS_BUG(CONVERTED_UNWRITTEN);
 	}

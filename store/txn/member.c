@@ -46,9 +46,43 @@ static bool member_string_is_long(const char *string)
 	return strlen(string) > LIMIT_MEMBER_STRING_BYTES;
 }
 
+bool kv_member_has_certificate(const struct kv_member *member, const char *serial)
+{
+	for (const char *rest = member->certificates ?: ""; *rest != '\0';) {
+		size_t size = strcspn(rest, ",");
+		if (bytes_equal(bytes_of(rest, size), bytes_of_string(serial)))
+			return true;
+		rest += size + (rest[size] == ',');
+	}
+	return false;
+}
+
+/* If the list is full, the oldest one is dropped. */
+static enum err member_add_certificate(struct batch *batch, uint64_t id, const char *serial)
+{
+	struct kv_member now = {0};
+	if (strspn(serial, "0123456789ABCDEF") != strlen(serial) || member_string_is_long(serial))
+		return ERR_INVALID;
+	if (!member_find(batch, id, &now))
+		return ERR_NOT_FOUND;
+	if (kv_member_has_certificate(&now, serial))
+		return ERR_OK;
+	const char *earlier = now.certificates != NULL ? arena_format(&batch->arena, "%s,", now.certificates) : "";
+	size_t count = 0;
+	for (const char *at = earlier; *at != '\0'; at++)
+		count += *at == ',';
+	if (count >= KV_MEMBER_CERTIFICATES_MAX)
+		earlier = strchr(earlier, ',') + 1;
+	now.certificates = arena_format(&batch->arena, "%s%s", earlier, serial);
+	member_put(batch, &now, layout_member(id, &batch->arena));
+	return ERR_OK;
+}
+
 enum err member_publish(struct batch *batch, const struct kv_member *member)
 {
 	struct kv_member now = {0};
+	if (member->certificates != NULL && batch->state.version >= KV_CLUSTER_SAFE)
+		return member_add_certificate(batch, member->id, member->certificates);
 	if (member->id == 0 || (member->seal_key.size != 0 && member->seal_key.size != KV_SEAL_KEY_BYTES))
 		return ERR_INVALID;
 	if (member_string_is_long(member->name) || member_string_is_long(member->peer_urls) ||

@@ -62,6 +62,7 @@ MOUNT_TESTS = \
 	tests/mount/members/test_readers.py \
 	tests/mount/members/test_recover.py \
 	tests/mount/members/test_restore_cluster.py \
+	tests/mount/members/test_removal.py \
 	tests/mount/members/test_revocation.py \
 	tests/mount/observers/test_border.py \
 	tests/mount/observers/test_census.py \
