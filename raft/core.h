@@ -174,6 +174,8 @@ void raft_transfer_tick(struct raft *raft);
 
 /* ---- reads (read.c) ---- */
 
+/* Whether this node is a settled leader, and forms a quorum together with the peer, or for 0 alone. */
+bool raft_is_quorum_with(const struct raft *raft, uint64_t peer);
 void raft_reads_fail(struct raft *raft);
 void raft_reads_confirm(struct raft *raft);
 void raft_reads_tick(struct raft *raft);

@@ -141,7 +141,7 @@ struct raft_message {
 	uint64_t commit;
 	/* Replies to votes: the vote is refused. APPEND_REPLY: the entry at `index` did not match, and (hint,
 	 * hint_term) is the last one that could; if accepted, everything up to `index` matches and is durable at the
-	 * sender. READ_REPLY: refused, ask again. */
+	 * sender. READ: the sender is damaged, so its term proves nothing. READ_REPLY: refused, ask again. */
 	bool reject;
 	uint64_t hint, hint_term;
 	/* PRE_VOTE, VOTE: the leader of the term before has given up its lease, for a transfer or to succeed itself.
@@ -157,6 +157,7 @@ struct raft_message {
 	 * SNAPSHOT that answers it: the asker's id of the repair. PRE_VOTE and its reply: the id of the candidacy.
 	 * The core chooses these ids. A node never uses one twice, not even after a restart. */
 	uint64_t read_id;
+	bool needs_quorum; /* READ: as in the event */
 
 	/* APPEND: entries index+1 … index+count. In an update `entries` is NULL, and the driver attaches the
 	 * payloads from its log. In an event the driver fills in the entries that it received. */
@@ -197,6 +198,7 @@ struct raft_event {
 	const struct raft_entry *entries; /* PROPOSE; term is ignored */
 	size_t count;
 	uint64_t write_id, index, term, read_id, peer;
+	bool needs_quorum; /* READ: the leader's lease does not count, so the answer depends on no clock */
 	struct bytes config_payload;
 };
 
@@ -329,6 +331,7 @@ struct raft_status {
 	uint64_t config_index;
 	bool settled;   /* leads, and an entry of its term is committed, so a configuration may be proposed */
 	bool transfers; /* leads, and is transferring leadership */
+	bool is_quorum; /* is settled, and the only voter, so no other node can have been elected */
 };
 void raft_status(const struct raft *raft, struct raft_status *ret_status);
 /* Leader only. Fills in up to `max` members and returns their number. */

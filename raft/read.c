@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Linearizable reads without the log: thesis §6.4. On the leader, a read is confirmed by a round that begins after the
- * read arrived, or at once by the lease. A follower asks its leader. When the role or the term ends, all waiting reads
- * fail.
+ * read arrived, or at once by the lease, unless it needs a quorum. A follower asks its leader. When the role or the
+ * term ends, all waiting reads fail.
  */
 #include "raft/core.h"
 
@@ -33,16 +33,32 @@ bool raft_lease_is_valid(const struct raft *raft)
 	return raft->options.leases && raft_leader_is_settled(raft) && raft->now_ms < raft->lease.until_ms;
 }
 
-/* Before the first commit of the term, the leader does not know what is committed. So the read waits for the no-op
+static uint64_t raft_is_in_pair(const void *argument, uint64_t id)
+{
+	const uint64_t *pair = argument;
+	return id == pair[0] || id == pair[1];
+}
+
+bool raft_is_quorum_with(const struct raft *raft, uint64_t peer)
+{
+	const uint64_t pair[] = {raft->options.id, peer};
+	return raft_leader_is_settled(raft) &&
+	       raft_quorum_reached(raft_config_latest(raft), raft_is_in_pair, pair) != 0;
+}
+
+/* A follower's request shows, like its answer to a heartbeat, that it still had this term after the read had begun. So
+ * with up to three voters, the request of a `witness` is all the confirmation that its read needs.
+ *
+ * Before the first commit of the term, the leader does not know what is committed. So the read waits for the no-op
  * (thesis §6.4 step 1). */
-static void raft_read_lead(struct raft *raft, struct raft_waiting_read read)
+static void raft_read_lead(struct raft *raft, struct raft_waiting_read read, uint64_t witness)
 {
 	read.index = raft->commit;
 	if (read.index < raft->term_start && !RAFT_HAS_BUG(READ_UNSETTLED))
 		read.index = raft->term_start;
 	if (RAFT_HAS_BUG(READ_OLD_ROUND))
 		read.round = raft->lease.round;
-	if (raft_lease_is_valid(raft))
+	if (read.needs_quorum ? raft_is_quorum_with(raft, witness) : raft_lease_is_valid(raft))
 		raft_read_answer(raft, &read, ERR_OK);
 	else if (!raft_reads_add(&raft->reads, read))
 		raft_read_answer(raft, &read, ERR_BUSY);
@@ -51,18 +67,22 @@ static void raft_read_lead(struct raft *raft, struct raft_waiting_read read)
 static void raft_read_ask(struct raft *raft, struct raft_waiting_read *read)
 {
 	read->again_ms = raft->now_ms + raft->options.heartbeat_interval_ms;
-	raft_send(raft, (struct raft_message){.type = RAFT_READ, .to = raft->leader, .read_id = read->wire_id});
+	raft_send(raft, (struct raft_message){.type = RAFT_READ,
+	                                      .to = raft->leader,
+	                                      .read_id = read->wire_id,
+	                                      .needs_quorum = read->needs_quorum,
+	                                      .reject = read->needs_quorum && raft->damaged});
 }
 
 void raft_on_read(struct raft *raft, const struct raft_event *event)
 {
 	uint64_t read_id = event->read_id;
+	struct raft_waiting_read read = {.read_id = read_id, .needs_quorum = event->needs_quorum};
 	if (raft->role == RAFT_LEADER) {
-		raft_read_lead(raft, (struct raft_waiting_read){.read_id = read_id});
+		raft_read_lead(raft, read, 0);
 		return;
 	}
-	struct raft_waiting_read read = {.read_id = read_id,
-	                                 .until_ms = raft->now_ms + raft->options.election_timeout_ms};
+	read.until_ms = raft->now_ms + raft->options.election_timeout_ms;
 	if (raft->leader == 0) {
 		raft_resolve(raft, read_id, ERR_NO_LEADER, 0);
 		return;
@@ -78,7 +98,9 @@ void raft_on_read(struct raft *raft, const struct raft_event *event)
 void raft_recv_read(struct raft *raft, const struct raft_message *message)
 {
 	if (raft->role == RAFT_LEADER && message->term == raft->term) {
-		raft_read_lead(raft, (struct raft_waiting_read){.read_id = message->read_id, .from = message->from});
+		const struct raft_waiting_read read = {
+		    .read_id = message->read_id, .from = message->from, .needs_quorum = message->needs_quorum};
+		raft_read_lead(raft, read, message->reject ? 0 : message->from);
 		return;
 	}
 	raft_send(raft, (struct raft_message){

@@ -22,6 +22,7 @@ struct raft_waiting_read {
 	uint64_t wire_id; /* follower: the id in the request to the leader */
 	/* follower: the times of giving up and of the next request */
 	uint64_t until_ms, again_ms;
+	bool needs_quorum; /* see struct raft_event */
 };
 
 struct raft_reads {

@@ -227,7 +227,8 @@ void raft_status(const struct raft *raft, struct raft_status *ret_status)
 	                                   .unapplied_bytes = raft->unapplied_bytes,
 	                                   .config_index = raft_history_now(&raft->history)->index,
 	                                   .settled = raft_leader_is_settled(raft),
-	                                   .transfers = raft->transfer.peer != 0};
+	                                   .transfers = raft->transfer.peer != 0,
+	                                   .is_quorum = raft_is_quorum_with(raft, 0)};
 }
 
 size_t raft_peers(const struct raft *raft, struct raft_peer_status *ret_peers, size_t max)

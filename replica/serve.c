@@ -365,7 +365,8 @@ enum err member_barrier(struct replica *replica, const struct barriers_waiter *w
 {
 	struct barriers_waiter own = *waiter;
 	uint64_t index = 0;
-	bool leased = replica_lease_index(replica, &index);
+	bool leased =
+	    (!waiter->needs_quorum || atomic_load(&replica->shown.is_quorum)) && replica_lease_index(replica, &index);
 	if (leased && store_applied(replica->store) >= index) {
 		*ret_pending = false;
 		return ERR_OK;
@@ -375,7 +376,10 @@ enum err member_barrier(struct replica *replica, const struct barriers_waiter *w
 	TRY(leased ? barriers_add_at(replica->barriers, &own, index) : barriers_add(replica->barriers, &own));
 	/* The entries may have been applied meanwhile: the apply role checks. Without the lease, the raft role asks the
 	 * leader. */
-	crew_want(replica->crew, leased ? CREW_APPLY : CREW_RAFT);
+	if (waiter->needs_quorum && !leased)
+		crew_note(replica->crew, CREW_RAFT);
+	else
+		crew_want(replica->crew, leased ? CREW_APPLY : CREW_RAFT);
 	*ret_pending = true;
 	return ERR_OK;
 }

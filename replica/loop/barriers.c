@@ -114,7 +114,7 @@ bool barriers_want_round(struct barriers *barriers, uint64_t now_ns)
 	return want;
 }
 
-void barriers_begin(struct barriers *barriers, uint64_t read_id, uint64_t now_ns)
+bool barriers_begin(struct barriers *barriers, uint64_t read_id, uint64_t now_ns)
 {
 	check(read_id != 0);
 	pthread_mutex_lock(&barriers->mutex);
@@ -132,7 +132,13 @@ void barriers_begin(struct barriers *barriers, uint64_t read_id, uint64_t now_ns
 		else
 			STAILQ_INSERT_TAIL(&barriers->fresh, reader, next);
 	}
+	bool needs_quorum = false;
+	STAILQ_FOREACH(reader, &round->readers, next)
+	{
+		needs_quorum |= reader->waiter.needs_quorum;
+	}
 	pthread_mutex_unlock(&barriers->mutex);
+	return needs_quorum;
 }
 
 void barriers_resolved(struct barriers *barriers, uint64_t read_id, enum err err, uint64_t index)

@@ -23,6 +23,7 @@ struct barriers_waiter {
 	uint64_t deadline_ns;
 	replica_ready ready;
 	void *argument;
+	bool needs_quorum; /* A lease is not enough. */
 };
 /* Waits for the next round. ERR_BUSY, ERR_STOPPED. ON_ANY_THREAD */
 enum err barriers_add(struct barriers *barriers, const struct barriers_waiter *waiter) MUST_USE;
@@ -34,8 +35,9 @@ enum err barriers_add_at(struct barriers *barriers, const struct barriers_waiter
 /* True if a reader that came at or before now_ns waits for a round, and another round may begin. */
 bool barriers_want_round(struct barriers *barriers, uint64_t now_ns);
 /* Begins a round for the readers that came by now_ns. The core's answer may depend on this time (a lease that was still
- * valid), and the thread may have been paused since it read the clock. So later readers wait for the next round. */
-void barriers_begin(struct barriers *barriers, uint64_t read_id, uint64_t now_ns);
+ * valid), and the thread may have been paused since it read the clock. So later readers wait for the next round.
+ * Returns whether one of the round's readers needs a quorum. */
+bool barriers_begin(struct barriers *barriers, uint64_t read_id, uint64_t now_ns);
 /* err other than ERR_OK: the readers wait for another round. An unknown round is ignored. */
 void barriers_resolved(struct barriers *barriers, uint64_t read_id, enum err err, uint64_t index);
 /* Answers readers that are past their deadline. Gives up rounds that began at or before begun_ns: their readers wait

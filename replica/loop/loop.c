@@ -257,6 +257,7 @@ static void loop_publish(struct loop *loop, const struct raft_update *update)
 	atomic_store(&shown->commit, update->commit);
 	atomic_store(&shown->apply_to, update->apply_to);
 	atomic_store(&shown->lease_until_ms, update->lease_until_ms);
+	atomic_store(&shown->is_quorum, status.is_quorum);
 	atomic_store(&shown->last_index, status.last_index);
 	atomic_store(&shown->term, update->term);
 	if (update->leader != 0 && update->leader != atomic_load(&shown->leader))
@@ -518,8 +519,8 @@ static void loop_begin_round(struct loop *loop)
 	if (loop->now_ns < loop->pause_until_ns || !barriers_want_round(loop->barriers, loop->now_ns))
 		return;
 	uint64_t read_id = ++loop->next_read_id;
-	barriers_begin(loop->barriers, read_id, loop->now_ns);
-	loop_tell(loop, (struct raft_event){.type = RAFT_EVENT_READ, .read_id = read_id});
+	bool needs_quorum = barriers_begin(loop->barriers, read_id, loop->now_ns);
+	loop_tell(loop, (struct raft_event){.type = RAFT_EVENT_READ, .read_id = read_id, .needs_quorum = needs_quorum});
 }
 
 /* Handles deadlines, and tries and rounds that got no answer for an election timeout. */

@@ -65,6 +65,7 @@ struct loop_published {
 	atomic_uint_fast64_t grantor;        /* the last other member that granted read leases; 0: none */
 	atomic_int role;
 	atomic_bool damaged, removed;
+	atomic_bool is_quorum; /* see struct raft_status */
 };
 
 struct loop_world {

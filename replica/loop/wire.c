@@ -36,6 +36,7 @@ Peer__Raft *wire_from_message(const struct raft_message *message, const struct e
 	    .transfer = message->transfer,
 	    .round = message->round,
 	    .read_id = message->read_id,
+	    .needs_quorum = message->needs_quorum,
 	    .notice = message->notice,
 	    .config = proto_data(message->config_payload),
 	    .n_entries = message->count,
@@ -86,6 +87,7 @@ enum err wire_to_message(const Peer__Raft *raft, uint64_t from, uint64_t to, str
 	    .transfer = raft->transfer,
 	    .round = raft->round,
 	    .read_id = raft->read_id,
+	    .needs_quorum = raft->needs_quorum,
 	    .notice = raft->notice,
 	    .config_payload = proto_bytes(raft->config),
 	};

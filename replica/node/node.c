@@ -57,6 +57,15 @@ enum err replica_barrier(struct replica *replica, uint64_t deadline_ns, replica_
 	return replica->operations->barrier(replica, &waiter, ret_pending);
 }
 
+enum err replica_queue_quorum_barrier(struct replica *replica, uint64_t deadline_ns, replica_ready ready,
+                                      void *argument, bool *ret_pending)
+{
+	const struct barriers_waiter waiter = {
+	    .deadline_ns = deadline_ns, .ready = ready, .argument = argument, .needs_quorum = true};
+	TRY(replica_refuses(replica));
+	return replica->operations->barrier(replica, &waiter, ret_pending);
+}
+
 void replica_flush(struct replica *replica)
 {
 	if (replica->operations->flush != NULL)

@@ -9,7 +9,8 @@
  * time. With FAULTY_NO_RESEND, the kernel is not asked to repeat requests, as before Linux 6.9. FAULTY_ATTACH affects
  * the last step of a new mount: with "refused" it fails, and with "slow" the daemon learns of its success a second
  * late.
- * FAULTY_NAMES_MAX replaces CACHED_NAMES_MAX.
+ * FAULTY_NAMES_MAX replaces CACHED_NAMES_MAX. While the file that FAULTY_STOPPED_CLOCK names exists, the steady clock
+ * does not pass the nanoseconds in it, a uint64_t.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -19,10 +20,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/bug.h"
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/file.h"
 #include "base/memory.h"
 #include "fs/call/call.h"
@@ -159,6 +162,21 @@ int64_t faulty_clock_wall_ns(void)
 		close(fd);
 	}
 	return real_clock_wall_ns() + ahead_ns;
+}
+
+int real_clock_gettime(clockid_t id, struct timespec *ret_time) __asm__("__real_clock_gettime");
+int faulty_clock_gettime(clockid_t id, struct timespec *ret_time) __asm__("__wrap_clock_gettime");
+
+int faulty_clock_gettime(clockid_t id, struct timespec *ret_time)
+{
+	int failed = real_clock_gettime(id, ret_time);
+	const char *path = id == CLOCK_BOOTTIME ? getenv("FAULTY_STOPPED_CLOCK") : NULL;
+	AUTO_FD int fd = path != NULL ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	uint64_t stop_ns = 0;
+	if (fd >= 0 && read(fd, &stop_ns, sizeof stop_ns) == sizeof stop_ns &&
+	    stop_ns < (uint64_t)ret_time->tv_sec * CLOCK_NS_PER_S + (uint64_t)ret_time->tv_nsec)
+		*ret_time = (struct timespec){(time_t)(stop_ns / CLOCK_NS_PER_S), (long)(stop_ns % CLOCK_NS_PER_S)};
+	return failed;
 }
 
 /* ---- planted crashes ---- */

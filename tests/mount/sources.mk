@@ -106,6 +106,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/failures/test_lost_locks.py \
 	tests/mount/members/test_local_peers.py \
 	tests/mount/failures/test_stall.py \
+	tests/mount/failures/test_stopped_clock.py \
 	tests/mount/failures/test_stops.py \
 	tests/mount/failures/test_stops_random.py \
 	tests/mount/failures/test_stops_together.py \
@@ -194,6 +195,7 @@ tests_mount_faulty_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS) -DPLANT_BUGS
 tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=init_asked,--wrap=object_stat,--wrap=store_apply,--wrap=clock_wall_ns,--wrap=fuse_reply_statfs \
 	-Wl,--wrap=replay_lookup,--wrap=replay_changed,--wrap=inflight_remove,--wrap=fuse_reply_buf,--wrap=helper_do \
+	-Wl,--wrap=clock_gettime \
 	-Wl,--wrap=backlog_ask_again,--wrap=replica_open,--wrap=replica_start,--wrap=recovery_load,--wrap=cache_start \
 	-Wl,--wrap=op_lock_release,--wrap=open_tree,--wrap=outer_answer,--wrap=swap_put_on_top,--wrap=cached_names_new
 tests_mount_faulty_LDADD = $(etcfsd_LDADD)

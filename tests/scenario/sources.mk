@@ -27,6 +27,8 @@ SCENARIOS = \
 	tests/scenario/pipeline.txt \
 	tests/scenario/pre_vote.txt \
 	tests/scenario/pre_vote_late.txt \
+	tests/scenario/quorum_reads.txt \
+	tests/scenario/quorum_reads_of_five.txt \
 	tests/scenario/quorum_shrinks.txt \
 	tests/scenario/reads.txt \
 	tests/scenario/return_crossed.txt \

@@ -395,6 +395,14 @@ static void command_read(struct world *world, const struct arguments *arguments)
 	            (struct raft_event){.type = RAFT_EVENT_READ, .read_id = argument_number(arguments, 2)});
 }
 
+/* quorum-read ID READ_ID */
+static void command_quorum_read(struct world *world, const struct arguments *arguments)
+{
+	world_event(world, argument_node(world, arguments, 1),
+	            (struct raft_event){
+	                .type = RAFT_EVENT_READ, .read_id = argument_number(arguments, 2), .needs_quorum = true});
+}
+
 /* transfer ID TO */
 static void command_transfer(struct world *world, const struct arguments *arguments)
 {
@@ -614,6 +622,7 @@ static const struct {
     {"propose", command_propose},
     {"config", command_config},
     {"read", command_read},
+    {"quorum-read", command_quorum_read},
     {"transfer", command_transfer},
     {"unreachable", command_unreachable},
     {"stall", command_stall},
