@@ -415,6 +415,16 @@ bool transport_is_proven(struct transport *transport, uint64_t peer)
 	return true;
 }
 
+struct tls_identity transport_peer_certificate(struct transport *transport, uint64_t peer)
+{
+	return (struct tls_identity){0};
+}
+
+struct tls_identity transport_asker_certificate(struct transport *transport, uint64_t ticket)
+{
+	return (struct tls_identity){0};
+}
+
 void transport_restrict(struct transport *transport, const uint64_t *members, size_t count)
 {
 	(void)transport;

@@ -673,28 +673,6 @@ void replica_send_status(struct replica *replica)
 	(void)replica;
 }
 
-/* The only member writes. */
-bool replica_has_readers(struct replica *replica)
-{
-	return false;
-}
-
-bool replica_is_reader(struct replica *replica, uint64_t member)
-{
-	return false;
-}
-
-bool replica_has_reader_among(struct replica *replica, struct tls_hosts *hosts)
-{
-	return false;
-}
-
-bool replica_reads_only(struct replica *replica)
-{
-	(void)replica;
-	return false;
-}
-
 void replica_set_seal_key(struct replica *replica, const uint8_t *key)
 {
 	memcpy(replica->seal_key, key, sizeof replica->seal_key);

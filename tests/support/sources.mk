@@ -3,7 +3,7 @@ check_LIBRARIES += libsolo.a
 libsolo_a_SOURCES = tests/support/solo.c tests/support/solo.h replica/health/finding.c replica/health/health.c \
 	replica/health/finding_kinds.c \
 	replica/health/history_faults.c \
-	tests/support/solo_history.c tests/support/solo_inquiry.c \
+	tests/support/solo_history.c tests/support/solo_inquiry.c tests/support/solo_members.c \
 	tests/support/solo_read_leases.c replica/census/record.c replica/census/revocations.c
 nodist_libsolo_a_SOURCES = replica/census/census.pb-c.c
 
