@@ -244,6 +244,38 @@ static void batches_do_not_matter(void **state)
 	assert_int_equal(removed(one).members[0].replaces, 3);
 }
 
+/* The commands are applied in one batch, in which each must see what the one before has written. */
+static void the_newest_certificates_outlast_a_publication_and_the_removal(void **state)
+{
+	enum { COUNT = KV_MEMBER_CERTIFICATES_MAX + 3 };
+	struct fixture *f = *state;
+	struct store_entry entries[COUNT];
+	fixture_raise(f, KV_CLUSTER_SAFE);
+	config_apply(f, 2, 0);
+	for (size_t at = 0; at < COUNT; at++) {
+		struct kv_command command = {.kind = KV_COMMAND_MEMBER,
+		                             .member = {.id = 2, .name = "", .peer_urls = "", .client_urls = ""}};
+		if (at == COUNT - 2)
+			command.member.name = "n2";
+		else /* The last one is a repetition. */
+			command.member.certificates = arena_format(&f->arena, "A%zu", at == COUNT - 1 ? 5 : at);
+		AUTO_BUFFER struct buffer encoded;
+		buffer_init(&encoded, LIMIT_ENTRY_BYTES);
+		assert_int_equal(kv_command_encode(&command, &encoded), ERR_OK);
+		entries[at] = (struct store_entry){.index = ++f->index,
+		                                   .term = 1,
+		                                   .time_ns = 1,
+		                                   .payload = arena_dup(&f->arena, buffer_bytes(&encoded))};
+	}
+	store_apply(f->store, entries, COUNT, NULL, NULL);
+	config_apply(f, 2, 2);
+	const struct kv_member member = removed(f).members[0];
+	assert_string_equal(member.name, "n2");
+	assert_string_equal(member.certificates, "A1,A2,A3,A4,A5,A6,A7,A8,A9,A10,A11,A12,A13,A14,A15,A16");
+	assert_true(kv_member_has_certificate(&member, "A16"));
+	assert_false(kv_member_has_certificate(&member, "A") || kv_member_has_certificate(&member, ""));
+}
+
 static void the_checksum_tells_members_apart(void **state)
 {
 	struct fixture *one = *state, *other = one + 1;
@@ -263,6 +295,7 @@ int main(void)
 	    TEST(who_is_not_a_member_publishes_nothing),
 	    TEST(a_removed_member_is_remembered_for_ever),
 	    TEST(batches_do_not_matter),
+	    TEST(the_newest_certificates_outlast_a_publication_and_the_removal),
 	    TEST(the_checksum_tells_members_apart),
 	};
 	return FIXTURE_RUN(tests);
