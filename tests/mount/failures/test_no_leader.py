@@ -56,5 +56,30 @@ def only_a_clean_stop_shortens_the_wait_for_the_vote(cluster):
     expect("last_stop" not in n2.log.read_text(), "n2 was killed at an unknown time")
 
 
+def a_watch_may_reconnect_before_a_new_daemon_knows_the_leader(cluster):
+    """etcd's client for Go requires a leader for a watch, and gives the watch up if it is refused."""
+    for node in cluster:
+        node.stop()
+    request = urllib.request.Request(f"{cluster[1].client_url}/v3/watch", b'{"create_request": {"key": "YQ=="}}',
+                                     {"Grpc-Metadata-hasleader": "true"})
+    lines = []
+
+    def watches():
+        try:
+            with urllib.request.urlopen(request, timeout=scaled(WAIT_SECONDS)) as said:
+                lines.extend(said)
+        except urllib.error.HTTPError as error:
+            lines.extend(error)
+        except OSError:
+            pass
+        return lines
+
+    cluster[1].start()
+    until(watches, WAIT_SECONDS, "the node answers")
+    expect(b'"created":true' in lines[0], f"the watch is refused: {lines}")
+    expect(b"no leader" in lines[-1], f"it still ends if no leader appears: {lines}")
+
+
 if __name__ == "__main__":
-    run(Cluster(3), each_change_ends_so_that_clients_try_it_again, only_a_clean_stop_shortens_the_wait_for_the_vote)
+    run(Cluster(3), each_change_ends_so_that_clients_try_it_again, only_a_clean_stop_shortens_the_wait_for_the_vote,
+        a_watch_may_reconnect_before_a_new_daemon_knows_the_leader)
