@@ -228,6 +228,7 @@ static enum cli_exit command_backup_extract(const struct invocation *invocation,
 	if (status != EXIT_OK)
 		return status;
 	extract.extraction.revision = backup_about(extract.backup)->revision;
+	saved_conceal(extract.backup);
 	progress_begin(&extract.extraction.progress, "extracting");
 	status = saved_check(extract.backup, extract.path);
 	if (status == EXIT_OK)

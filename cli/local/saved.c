@@ -11,6 +11,7 @@
 #include "base/visible.h"
 #include "client/terminal/table.h"
 #include "store/object/attr.h"
+#include "store/object/concealed.h"
 #include "store/object/owners.h"
 
 enum cli_exit saved_passphrase(const struct invocation *invocation, struct bytes *ret_passphrase)
@@ -62,6 +63,11 @@ enum cli_exit saved_open_files(const struct invocation *invocation, const char *
 	else
 		backup_close(backup);
 	return status;
+}
+
+void saved_conceal(struct backup *backup)
+{
+	concealed_follow_users(backup_about(backup)->users_are_enabled);
 }
 
 static enum cli_exit saved_fail(enum err err)

@@ -14,6 +14,8 @@ enum cli_exit saved_open(const struct invocation *invocation, const char *path, 
  * it first. Ours have one for each block. */
 enum cli_exit saved_open_files(const struct invocation *invocation, const char *path,
                                struct backup **ret_backup) MUST_USE;
+/* From now on, saved_file() makes the keys of clients private if the backup has etcd's authentication enabled. */
+void saved_conceal(struct backup *backup);
 
 /* Calls `visit` for each record at and below the path, in the order of keys. The record is lent for the call. Values
  * can be left out: see backup_content(). */
