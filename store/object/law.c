@@ -243,10 +243,20 @@ static bool law_shares(const struct kv_record *marker)
 	       (attr.mode & ATTR_PERMISSIONS) == ACCESSPERMS;
 }
 
+static void law_find_owner(const struct kv_record *marker, struct kv_author *owner)
+{
+	struct attr attr;
+	if (attr_decode(marker->attr, &attr) != ERR_OK || attr.uid == 0)
+		return;
+	owner->uid = attr.uid;
+	owner->gid = attr.gid;
+}
+
 const struct kv_law object_law = {.search = law_search,
                                   .list = law_list,
                                   .change = law_change,
                                   .use = law_use,
                                   .is_transient = top_is_transient,
                                   .shares = law_shares,
-                                  .follow_users = concealed_follow_users};
+                                  .follow_users = concealed_follow_users,
+                                  .find_owner = law_find_owner};

@@ -154,7 +154,32 @@ static bool put_opens(struct txn_run *run, const struct kv_put *put, const struc
 		                       !run->is_root); /* root's new directories are closed, as if made on the mount */
 	/* A directory is as open as before if it gets its first attributes, or stays after its last key was removed. */
 	const struct branch *branch = layout_is_directory(put->key) ? batch_branch(run->edit->batch, home) : NULL;
-	return branch != NULL && branch->exists && branch->directory.is_open;
+	if (branch == NULL || branch->exists)
+		return branch != NULL && branch->directory.is_open;
+	/* An undo brings back a directory of clients without attributes, and it is open if theirs would be. */
+	return put->attr.size == 0 && run->edit->batch->state.version >= KV_CLUSTER_SAFE &&
+	       directory_opens(run->edit->batch, layout_parent(put->key), false);
+}
+
+/* A key without attributes belongs to its author. Root would take it from the client whose directory it is in, with a
+ * put or an undo. So root writes such keys on behalf of the owner of the nearest directory that has attributes. */
+static struct kv_author put_author(const struct txn_run *run, struct bytes key, const struct kv_record *now)
+{
+	struct batch *batch = run->edit->batch;
+	const struct kv_law *law = batch->base->law;
+	struct kv_author author = run->edit->author;
+	if (!author.is_known || author.uid != 0 || now->attr.size != 0 || now->is_open ||
+	    batch->state.version < KV_CLUSTER_SAFE || law == NULL || law->find_owner == NULL)
+		return author;
+	for (struct bytes prefix = layout_home(key); prefix.size > 1; prefix = layout_parent(prefix)) {
+		const struct branch *branch = batch_branch(batch, prefix);
+		const struct slot *slot = branch->exists && branch->directory.marker ? batch_slot(batch, prefix) : NULL;
+		if (slot != NULL && slot->record.attr.size != 0 && !bytes_equal(prefix, key)) {
+			law->find_owner(&slot->record, &author);
+			break;
+		}
+	}
+	return author;
 }
 
 /* A caller that knows folders makes one by a put without a value, unless there is a key. */
@@ -207,9 +232,9 @@ static enum err put_execute(struct txn_run *run, const struct kv_put *put, struc
 	    .id = id,
 	    .is_linked = slot->live && id == was->id && link_has_others(batch, was),
 	    .put_revision = run->edit->revision,
-	    .author = run->edit->author,
 	    .is_open = put_opens(run, put, slot),
 	};
+	now.author = put_author(run, put->key, &now);
 	put_folder(run, put, slot, &now);
 	put_leave(batch, was, &now);
 	err = edit_put(run->edit, slot, &now);

@@ -52,6 +52,25 @@ def the_logged_command_grants_a_directory(cluster):
     _other_puts(node, "/service/demo/leader", status=1)
 
 
+def root_takes_no_key_from_a_granted_or_shared_directory(cluster):
+    node, user = cluster[1], User(cluster[1])
+    sh(f"install -d -o {UID} -m 700 granted && install -d -m 777 open", node.mount)
+    for top in "/granted", "/open":
+        user.does("etcdctl", "put", f"{top}/demo/config", "x")
+        for key in "demo/config", "new/key":
+            etcdctl.run(node, "put", f"{top}/{key}", "by root")
+            user.does("etcdctl", "put", f"{top}/{key}", "x")
+        user.does("etcdctl", "put", f"{top}/new/other", "x")
+        sh(f"rm -r .{top}/demo", node.mount)
+        node.etcfs("undo", "--yes", f"{top}/demo")
+        for key in "demo/config", "demo/leader":
+            user.does("etcdctl", "put", f"{top}/{key}", "x")
+    expect("by root" in node.etcfs("log", "/granted/new/key"), "the log hides who has put the key")
+    os.mkdir(node / "granted/roots")
+    etcdctl.run(node, "put", "/granted/roots/key", "x")
+    user.is_refused("etcdctl", "put", "/granted/roots/key", "y")
+
+
 def no_command_gives_away_what_is_roots(cluster):
     user = User(cluster[1])
     os.mkdir(cluster[1] / "nginx")
@@ -187,6 +206,9 @@ def keys_of_clients_are_private_while_users_are_enabled(cluster):
     until(lambda: _permissions(copy / "files/top") == (0, 0o600), SECONDS, "the local copy follows")
     first.etcfs("export", "/app", first.folder / "exported")
     expect(_permissions(first.folder / "exported/old") == (0, 0o600), "an export is private, too")
+    first.etcfs("backup", first.folder / "backup")
+    first.etcfs("backup", "extract", first.folder / "backup", "/app", first.folder / "extracted")
+    expect(_permissions(first.folder / "extracted/old") == (0, 0o600), "a file from a backup is private, too")
     os.chmod(first / "app/published", 0o644)
     user.does("etcdctl", "--user", "app:secret", "put", "/app/published", "for all")
     expect(user.does("cat", second / "app/published") == "for all", "root can publish a key")
@@ -214,6 +236,7 @@ def the_root_of_a_mount_stays_readable(cluster):
 if __name__ == "__main__":
     run_groups(
         Group(Cluster(2, bcrypt_cost=4), a_user_cannot_take_a_name_before_root, the_logged_command_grants_a_directory,
+              root_takes_no_key_from_a_granted_or_shared_directory,
               no_command_gives_away_what_is_roots, only_root_can_share_a_directory, root_in_a_container_is_nobody,
               root_in_a_sandbox_or_with_many_connections_is_root, keys_of_clients_are_private_while_users_are_enabled),
         *(Group(Cluster(1, starts=False, bcrypt_cost=4), case)
