@@ -328,7 +328,9 @@ def keys_of_users_and_clients_are_never_taken(site):
         sh(f"setpriv --reuid 5 --regid 60 --clear-groups etcdctl --endpoints {site[1].client_url} put {key} bad")
 
     with site.machines(1) as (a,):
+        site[1].mount.chmod(0o1777)  # like a name that a user took before the cluster had a mount
         as_user("/haproxy/haproxy.cfg")
+        site[1].mount.chmod(0o755)
         expect("not owned by root" in a.sync("add --yes /etc/haproxy", status=1), "the directory is held")
         a.sync("pull /etc/haproxy", status=1)
         a.sync("remove /etc/haproxy")

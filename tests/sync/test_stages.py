@@ -49,8 +49,9 @@ def _wait_findings(cluster, *names):
     until(lambda: found() == names, ARRIVAL_SECONDS, f"the findings are {names}")
 
 
-def _as_user(cluster, words):
-    sh(f"setpriv --reuid 1002 --regid 1002 --clear-groups etcdctl --endpoints {cluster[1].client_url} {words}")
+def _as_client(cluster, words):
+    """Only root can create a top-level name. Sync trusts its key no more than one that a user has left there."""
+    sh(f"etcdctl --endpoints {cluster[1].client_url} {words}")
 
 
 def _texts(machines, name="app/main"):
@@ -159,14 +160,14 @@ def a_change_waits_for_approval(cluster):
         _wait_findings(cluster)
 
 
-def a_users_key_does_not_restart_a_rollout(cluster):
+def a_clients_key_does_not_restart_a_rollout(cluster):
     with _syncing(cluster, cluster.nodes, "--stages 1,ask,all") as machines:
-        _as_user(cluster, "put /app x")
+        _as_client(cluster, "put /app x")
         expect(_plan(cluster)["state"] == "idle", "the key does not begin a rollout")
         cluster[1].etcfs("put", "/app/main", "1")
         waiting = _wait_state(cluster, "approval")
         for words in ("del /app", "put /app y", "del /app"):
-            _as_user(cluster, words)
+            _as_client(cluster, words)
             now = _plan(cluster)
             expect((now["state"], now["plan"]) == ("approval", waiting["plan"]), f"after {words}: {now}")
         expect(_texts(machines) == ["1", "0", "0"], "only the first stage has the change")
@@ -175,21 +176,21 @@ def a_users_key_does_not_restart_a_rollout(cluster):
         expect(_texts(machines) == ["1"] * 3, "the approval still applies")
 
 
-def a_users_key_is_ignored_without_the_history(cluster):
+def a_clients_key_is_ignored_without_the_history(cluster):
     def compact():
-        _as_user(cluster, "put /other x")
+        _as_client(cluster, "put /other x")
         cluster[1].etcfs("compact", "--yes", cluster[1].status()["revision"])
     with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all"):
         cluster[1].etcfs("put", "/app/main", "1")
         _wait_state(cluster, "approval")
-        _as_user(cluster, "put /app x")
+        _as_client(cluster, "put /app x")
         compact()
         expect(_plan(cluster)["state"] == "approval", "the rollout still waits for approval")
         _rollout(cluster, "promote /app")
         _rollout(cluster, "--wait /app")
         for words in ("del /app", "put /app y"):
             before = _plan(cluster)["plan"]["good"]
-            _as_user(cluster, words)
+            _as_client(cluster, words)
             until(lambda before=before: _plan(cluster)["plan"]["good"] != before, ARRIVAL_SECONDS,
                   "the plan has the fingerprint that a new observer or an older release computes")
             compact()

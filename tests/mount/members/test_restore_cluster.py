@@ -225,6 +225,7 @@ def a_snapshot_for_etcd_keeps_the_owners_of_directories(_):
         node, snapshot = single[1], single.folder / "snapshot"
         os.chmod(single.folder, 0o755)
         put = f"setpriv --reuid 1000 --regid 1000 --clear-groups curl -s {node.client_url}/v3/kv/put -d "
+        os.chmod(node.mount, 0o1777)
         revision = ask(node, "kv/put", key=b"/app/sub/log")["header"]["revision"]
         sh("chmod 666 app/sub/log", node.mount)
         sh(put + """'{"key": "L2FwcC9zdWIvbG9n"}'""")  # /app/sub/log

@@ -308,8 +308,9 @@ static void only_root_calls_what_is_for_operators(void **state)
 	rpc_answer_of(KV "Compact", &compact, &etcdserverpb__compaction_response__descriptor);
 	Etcdserverpb__PutRequest put = put_of("/private/new");
 	assert_refused(KV "Put", &put, RPC_PERMISSION_DENIED,
-	               "etcdserver: permission denied: a client on another machine may not write /private/new: use "
-	               "root on a member, or " REMEDY);
+	               "etcdserver: permission denied: a client on another machine may not write /private/new: only "
+	               "root can create top-level names; to give this client its directory, run as root on a node with "
+	               "a mount: install -d -o nobody -m 700 /etc.d/private");
 }
 
 /* Otherwise everybody could keep a leader that is gone, whose key is in a closed directory. */
