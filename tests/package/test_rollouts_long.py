@@ -81,11 +81,11 @@ def a_backend_that_is_down_does_not_release_a_change(site):
 
 
 @after(three_machines_have_a_plan)
-def a_users_key_does_not_release_a_change(site):
+def a_clients_key_does_not_release_a_change(site):
     with trying(site, "unapproved"):
         wait_state(site, "approval")
         for method in ("put", "deleterange"):
-            site[1].run(f"runuser -u nobody -- curl -fsS localhost:2379/v3/kv/{method} -d '{{\"key\": \"L25naW54\"}}'")
+            site[1].run(f"curl -fsS localhost:2379/v3/kv/{method} -d '{{\"key\": \"L25naW54\"}}'")
             wait_state(site, "approval")
         site[1].run("etcfs rollout --wait --timeout 5s /nginx", 1)
         expect(having(site, "unapproved") == ["n1"], "the change still waits")
@@ -147,7 +147,7 @@ def an_ssh_lockout_on_a_pair_ends_without_a_human(site):
 
 
 CASES = (three_machines_have_a_plan, holds_after_a_package_upgrade_do_not_release_a_change,
-         a_backend_that_is_down_does_not_release_a_change, a_users_key_does_not_release_a_change,
+         a_backend_that_is_down_does_not_release_a_change, a_clients_key_does_not_release_a_change,
          a_change_that_fills_the_disk_is_reverted_at_the_first_machine, a_reload_that_nginx_ignores_fails_the_test,
          a_standby_is_chosen_last_and_fails_nothing)
 

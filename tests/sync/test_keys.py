@@ -33,6 +33,13 @@ def _as_user(site, script, status=0, gid=60):
               cwd=site[1].mount, env={"ETCDCTL_ENDPOINTS": site[2].client_url})
 
 
+def _take_names(site, script):
+    """Leaves top-level names that belong to the user, like those from before the cluster had a mount."""
+    site[1].mount.chmod(0o1777)
+    _as_user(site, script)
+    site[1].mount.chmod(0o755)
+
+
 def _message(fields):
     """Encodes numbers, strings and dictionaries as protobuf, by field number."""
     def varint(number):
@@ -64,7 +71,7 @@ def _call(node, method, request):
 
 def a_users_key_with_the_name_of_a_directory_is_ignored(site):
     with site.machines(2) as (a, b):
-        _as_user(site, "etcdctl put /app x; etcdctl put /role x; etcdctl put /motd/x x")
+        _take_names(site, "etcdctl put /app x; etcdctl put /role x; etcdctl put /motd/x x")
         a.sh(f"{APP}; chmod 777 app; cp -a app web; echo 1 >motd")
         for machine in (a, b):
             machine.sync("add --yes /etc/app /etc/motd")
@@ -81,7 +88,7 @@ def a_users_key_with_the_name_of_a_directory_is_ignored(site):
 def push_and_import_take_a_key_away_from_a_users_lease(site):
     with site.machines(1) as (a,):
         lease = _as_user(site, "etcdctl lease grant 600").split()[1]
-        _as_user(site, f"for key in /app/ /app/main /motd /b/main; do etcdctl put --lease {lease} $key x; done")
+        _take_names(site, f"for key in /app/ /app/main /motd /b/main; do etcdctl put --lease {lease} $key x; done")
         a.sh(f"{APP}; echo 1 >motd")
         for path in ("/etc/app", "/etc/motd"):
             a.sync(f"add {path}", status=None)
@@ -176,7 +183,7 @@ def a_guarded_change_fails_after_any_other_change_of_its_path(site):
     expect(b"conflict" not in send("first", base), "the first machine wins")
     own = revision_of(site[1])
     expect(b"conflict" in send("loser", base), "another one loses, although its names differ")
-    _as_user(site, "etcdctl put /guarded x")
+    _take_names(site, "etcdctl put /guarded x")
     expect(b"conflict" not in send("second", own), "the winner sends its next part")
     own = revision_of(site[1])
     (site[1] / "guarded/first").unlink()

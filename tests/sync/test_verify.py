@@ -107,7 +107,8 @@ def a_failing_service_does_not_block_its_repair(site):
 
 def an_edit_that_has_killed_the_service_stays_on_its_machine(site):
     """Its author restarts the service before sync has seen the edit, and no reload can revive the service."""
-    reload = "--reload '! grep fatal /etc/app/main || touch $ROOT/down; test ! -e $ROOT/down'"
+    alone = "exec 9>$ROOT/lock; flock 9"  # A reload that has read the bad file must not stop the repaired service.
+    reload = f"--reload '{alone}; ! grep fatal /etc/app/main || touch $ROOT/down; test ! -e $ROOT/down'"
     options = f"{reload} --test 'test ! -e $ROOT/down'"
     with site.syncing(1, f"{APP}; echo key >app/mode/authorized_keys", options) as (a,):
         a.settle().sh("touch $ROOT/down; chmod 750 app/mode; echo fatal | tee app/main >app/kind")
@@ -122,7 +123,7 @@ def an_edit_that_has_killed_the_service_stays_on_its_machine(site):
         a.sync("push /etc/app/kind", status=None)
         expect([site[1].etcfs("get", f"/app/{name}") for name in ("main", "kind")] == ["good\n", "fatal\n"],
                "only the pushed file is published")
-        a.sh("echo fixed >app/main; rm $ROOT/down")
+        a.sh(f"{alone}; echo fixed >app/main; rm $ROOT/down")
         until(lambda: tree(a / "app") == tree(site[1] / "app") and a.text("app/main") == "fixed\n", SECONDS,
               "the correction is published with the rest")
 
