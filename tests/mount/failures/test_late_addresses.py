@@ -84,7 +84,7 @@ def a_member_serves_its_mount_and_rejoins_when_its_address_appears(cluster):
         save(first / "conf", "before")
         cluster.wait_applied()
         late.stop()
-    late.start().wait_ready()
+    late.start().wait_logged(" ready after_ms", more_than=1)
     _expect_warning(late, f"--listen-peer-urls: {LATE} is not an address of this machine")
     # It could reach the others, but a node without its address may be a copy of a machine that is still running.
     wait_finding(late, "stale_reads", late.name)
