@@ -108,7 +108,9 @@ struct raft {
 	struct raft_read *resolved;
 	size_t resolved_count, resolved_capacity;
 	bool term_changed, round_begun;
-	uint64_t generation; /* of the history before this step */
+	bool round_is_narrow; /* see raft_round_begin_narrow() */
+	uint64_t round_noted; /* by raft_round_note_acked() */
+	uint64_t generation;  /* of the history before this step */
 };
 
 /* ---- state that several files use (state.c) ---- */
@@ -167,6 +169,10 @@ uint64_t raft_quorum_until_ms(const struct raft *raft);
 bool raft_leader_is_settled(const struct raft *raft); /* an entry of its term is committed */
 void raft_replicate(struct raft *raft);
 void raft_round_begin(struct raft *raft);
+/* A client can ask for thousands of rounds a second. Such a round goes only to the members that were first to confirm
+ * the last one. It does not put off the next heartbeat to all, which confirms it if one of them has failed. */
+void raft_round_begin_narrow(struct raft *raft);
+void raft_round_note_acked(struct raft *raft, uint64_t acked); /* Finds those members. */
 uint64_t raft_round_acked(const struct raft *raft);
 void raft_heartbeats_send(struct raft *raft);
 void raft_transfer_advance(struct raft *raft);

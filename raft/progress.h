@@ -57,6 +57,7 @@ struct raft_peer {
 	uint64_t heard_ms;    /* the time of its last message in this term */
 	bool parted;          /* the connection broke, and the member has sent nothing since */
 	uint64_t round_acked;
+	bool is_slow;                   /* A quorum confirmed the last round without it. */
 	struct raft_inflight *inflight; /* a ring */
 	size_t inflight_capacity, inflight_head, inflight_count, inflight_bytes;
 	struct raft_offer offer;

@@ -124,12 +124,18 @@ void raft_recv_read_reply(struct raft *raft, const struct raft_message *message)
 /* Reads that arrived in one step share the next round, and so do all that arrive while enough rounds are under way. */
 static void raft_reads_begin_rounds(struct raft *raft)
 {
-	bool waiting = false;
-	for (size_t i = 0; i < raft->reads.count; i++)
-		waiting = waiting || raft->reads.items[i].round == 0;
+	bool waiting = false, lacks_lease = false;
+	for (size_t i = 0; i < raft->reads.count; i++) {
+		const struct raft_waiting_read *read = &raft->reads.items[i];
+		waiting = waiting || read->round == 0;
+		lacks_lease = lacks_lease || (read->round == 0 && !read->needs_quorum);
+	}
 	if (!waiting || raft->lease.round - raft_round_acked(raft) >= RAFT_READ_ROUNDS_MAX)
 		return;
-	raft_round_begin(raft);
+	if (lacks_lease)
+		raft_round_begin(raft);
+	else
+		raft_round_begin_narrow(raft);
 	for (size_t i = 0; i < raft->reads.count; i++)
 		if (raft->reads.items[i].round == 0)
 			raft->reads.items[i].round = raft->lease.round;
@@ -140,6 +146,7 @@ void raft_reads_confirm(struct raft *raft)
 	check(raft->role == RAFT_LEADER);
 	raft_reads_begin_rounds(raft);
 	uint64_t acked = raft_round_acked(raft);
+	raft_round_note_acked(raft, acked);
 	size_t kept = 0;
 	for (size_t i = 0; i < raft->reads.count; i++) {
 		struct raft_waiting_read *read = &raft->reads.items[i];

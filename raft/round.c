@@ -4,13 +4,21 @@
 
 #include "base/check.h"
 
-void raft_round_begin(struct raft *raft)
+void raft_round_begin_narrow(struct raft *raft)
 {
 	check(raft->role == RAFT_LEADER);
 	if (raft->round_begun)
 		return;
 	raft_lease_round(&raft->lease, raft->now_ms);
-	raft->round_begun = true;
+	raft->round_begun = raft->round_is_narrow = true;
+}
+
+void raft_round_begin(struct raft *raft)
+{
+	raft_round_begin_narrow(raft);
+	if (!raft->round_is_narrow)
+		return;
+	raft->round_is_narrow = false;
 	raft->heartbeat_at_ms = raft->now_ms + raft->options.heartbeat_interval_ms;
 	raft_snapshot_repeat(raft); /* not on a tick: the rounds of reads can put that off for ever */
 }
@@ -30,11 +38,20 @@ uint64_t raft_round_acked(const struct raft *raft)
 	return acked < raft->lease.round ? acked : raft->lease.round;
 }
 
+void raft_round_note_acked(struct raft *raft, uint64_t acked)
+{
+	if (acked == raft->round_noted)
+		return;
+	raft->round_noted = acked;
+	for (size_t i = 0; i < raft->peers.count; i++)
+		raft->peers.items[i].is_slow = raft->peers.items[i].round_acked < acked;
+}
+
 void raft_heartbeats_send(struct raft *raft)
 {
 	for (size_t i = 0; i < raft->peers.count; i++) {
 		struct raft_peer *peer = &raft->peers.items[i];
-		if (peer->id == raft->options.id)
+		if (peer->id == raft->options.id || (raft->round_is_narrow && peer->is_slow))
 			continue;
 		/* At most the last entry that the member is known to have. */
 		uint64_t commit = raft->commit < peer->match ? raft->commit : peer->match;
