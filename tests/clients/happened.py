@@ -65,6 +65,9 @@ class Happened:
         return {kv.key: record_of(kv) for kv in found.kvs}
 
     def _replay(self, revision, events, records):
+        # A founder first stores that the cluster has a mount, and how it stores owners. The log omits those two.
+        if self.newest == 1 and revision <= 4:
+            self.revisions, self.newest = {hidden: [] for hidden in range(2, revision)}, revision - 1
         expect(revision == self.newest + 1, f"the change log has revision {revision} after {self.newest}")
         events = list(self._as_etcd(events, records))
         put = {key for kind, key in events if kind == "PUT"}
