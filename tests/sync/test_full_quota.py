@@ -24,6 +24,7 @@ def _etcdctl(node):
 
 def _fill(site):
     """Returns the command that adds one more key."""
+    sh("install -d -o 1002 bert", cwd=site[2] / "")
     put = f"i=$((i + 1)); printf %0${{size}}d 0 | {_etcdctl(site[2])} put /bert/$i >/dev/null 2>&1"
     sh(f"i=0; for size in 200000 20000; do while {put}; do :; done; done")
     return put
@@ -138,9 +139,11 @@ def users_and_programs_leave_a_part_of_the_reserve(site):
 
 def only_root_writes_the_names_of_etcfs(site):
     with site.machines(0):
+        site[1].mount.chmod(0o1777)  # Otherwise the user could create no name at all.
         for key in ("/etcfs-crl.pem", "/etcfs-crl.pem/a", "/etcfs-rollouts/app", "/etcfs-users/a:passwd"):
             expect("permission denied" in sh(f"{_etcdctl(site[1])} put {key} x", status=1), f"a user puts {key}")
         sh(f"{_etcdctl(site[1])} put /etcfs-other/a x")
+        site[1].mount.chmod(0o755)
         sh("install -d -o 1002 etcfs-crl.pem mine; echo old | install -o 1002 /dev/stdin etcfs-crl.pem/a",
            cwd=site[1] / "")
         os.chmod(site.folder, 0o755)
