@@ -19,7 +19,7 @@ from mount.commands.terminal import typed
 
 NAME, EXTRA = "anna:passwd", "bert:passwd"  # With these names, the files can also be accounts.
 MARK = "setfattr -n trusted.etcfs.owner -v etcfs-0.4-template:root:root $FILE"
-LOCKED_OUT = 2010000005  # This is the hash of a name, which grants nothing while owners are stored as numbers.
+LOCKED_OUT = 2140000005  # The stored number 5, which grants nothing while owners are stored by name.
 
 
 @dataclass
