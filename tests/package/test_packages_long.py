@@ -184,7 +184,7 @@ def a_wrong_reload_fails_and_ends_nothing(site):
     machine = site.machines[1]
     right = (machine / "etc/etcfsd.conf").read_text()
     before = machine.run("systemctl show --property MainPID etcfsd")
-    for wrong, reason in ((right.replace(".sock", ".sock,http://10.0.0.99:2379"), "not an address of this machine"),
+    for wrong, reason in ((right + "listen-client-urls = http://10.0.0.99:2379\n", "not an address of this machine"),
                           (right.replace("/etc.d", "/etc.dd"), "cannot access /etc.dd")):
         (machine / "etc/etcfsd.conf").write_text(wrong)
         machine.run("systemctl reload etcfsd", 1)

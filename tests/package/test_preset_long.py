@@ -105,6 +105,7 @@ def a_lost_member_is_reported_and_its_replacement_has_the_preset(site):
     hand_over(site, "n3", site[3])
     site[3].run("etcfs setup etcfs-n3.setup && systemctl enable --now etcfsd")
     wait_healthy(site[3])
+    wait_for(site[1], "cat /etc.d/etcfs-crl.pem", "removed member")
     expect_closed(site, site[3])
 
 
