@@ -19,6 +19,7 @@
 #include "base/visible.h"
 #include "base/wait.h"
 #include "mountd/copy/follower.h"
+#include "store/object/top.h"
 
 enum { COPY_NICE = 10 };
 
@@ -63,12 +64,13 @@ static void copy_wake(struct copy *copy, enum copy_work work)
 	pthread_mutex_unlock(&copy->lock);
 }
 
-/* The mount gives attributes to everything that it creates, whereas etcd's clients cannot. */
+/* The mount gives attributes to everything that it creates, whereas etcd's clients cannot. But root may also
+ * revoke an SSH key or a sudo rule with a put. */
 static bool event_is_of_file(const struct kv_event *event)
 {
 	const struct kv_record *record =
 	    event->type == KV_EVENT_DELETE && event->has_prev ? &event->prev : &event->record;
-	return record->attr.size != 0;
+	return record->attr.size != 0 || top_is_obeyed(record->key);
 }
 
 static void copy_changed(void *argument, const struct kv_change *change)
