@@ -138,7 +138,8 @@ def a_first_copy_that_does_not_fit_leaves_the_disk_to_the_store(cluster):
         for name in range(1, FILES // 2):
             os.unlink(node / f"many/{name}")
         until(lambda: load(node / ".etcfs/health") == "healthy\n", SECONDS, "fewer files fit")
-        expect(len(os.listdir(node.data / "copy/files/many")) == FILES // 2 + 1, "the copy is complete")
+        until(lambda: len(os.listdir(node.data / "copy/files/many")) == FILES // 2 + 1, SECONDS,
+              "the copy has caught up with the last removal")
     finally:
         node.clean()
         subprocess.run(["umount", "-l", node.data], check=False)

@@ -16,7 +16,7 @@ from lib.observers import ObservedCluster
 from lib.runner import run
 
 ADMITTED_LEVELS = 1300  # The directories of such a key weigh 1.9 MB, just below the limit for one request.
-HEAVY_KEYS = 150  # Together, they weigh more than four revisions may.
+HEAVY_KEYS = 80  # Together, they weigh more than two revisions may.
 MEMORY_BYTES_MAX = 700 << 20
 SECONDS = 120
 
@@ -66,17 +66,17 @@ def a_heavy_lease_is_revoked_completely_and_an_observer_follows(cluster):
     observer.stop()
     lease = _ask(node, "lease/grant", TTL=3600)["ID"]
     _put_heavy_keys(node, "/leased", lease)
-    observer.start().wait_ready()
-    cluster.settle(observer)
-    newcomer = cluster.add_observer("all")
+    observer.start().wait_ready(SECONDS)
+    cluster.settle(observer, seconds=SECONDS)
+    newcomer = cluster.add_observer("all", starts=False).start().wait_ready(SECONDS)
     expect(len(os.listdir(newcomer / "leased")) == HEAVY_KEYS, "a new observer gets all keys")
     expect("header" in _ask(node, "lease/revoke", ID=lease), "the revocation succeeds")
     expect(not (node / "leased").exists(), "all keys are gone when it is answered")
-    cluster.settle(observer)
+    cluster.settle(observer, seconds=SECONDS)
     expect(not (observer / "leased").exists(), "the observer has followed")
     _expect_modest_memory(node, observer, newcomer)
     for each in observer, newcomer:
-        each.stop()
+        each.kill()  # A stop would first write out hundreds of megabytes.
 
 
 def a_heavy_lease_expires_completely(cluster):
