@@ -3,7 +3,10 @@
 #include <openssl/x509v3.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/tls/private.h"
+
+enum { CERTIFICATE_STORE_SLOT = 0 }; /* the application's data in an X509_STORE */
 
 static bool name_has(const X509_NAME *name, int field, bool (*matches)(struct bytes text))
 {
@@ -37,11 +40,26 @@ bool certificate_fits_peers(X509 *certificate)
 	       X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0) > 0 && !observer_is_meant(certificate);
 }
 
+void certificate_heed_endings(X509_STORE *store, struct certificate_endings *endings)
+{
+	if (X509_STORE_get_ex_data(store, CERTIFICATE_STORE_SLOT) != NULL) /* A fork shares a store that is in use. */
+		return;
+	bool is_set = X509_STORE_set_ex_data(store, CERTIFICATE_STORE_SLOT, endings) == 1;
+	check(is_set); /* fails only without memory */
+}
+
+bool certificate_has_ended(X509_STORE *store, X509 *certificate)
+{
+	struct certificate_endings *endings = X509_STORE_get_ex_data(store, CERTIFICATE_STORE_SLOT);
+	return endings != NULL && certificate_kind(certificate) != TLS_KIND_FOREIGN &&
+	       endings->have(endings, certificate) && certificate_fits_peers(certificate);
+}
+
 bool tls_has_ended(const struct tls *tls)
 {
 	X509 *certificate = SSL_get0_peer_certificate(tls_session(tls));
 	return certificate != NULL &&
-	       published_ends(SSL_CTX_get_cert_store(SSL_get_SSL_CTX(tls_session(tls))), certificate);
+	       certificate_has_ended(SSL_CTX_get_cert_store(SSL_get_SSL_CTX(tls_session(tls))), certificate);
 }
 
 enum tls_kind tls_kind(const struct tls *tls)

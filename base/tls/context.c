@@ -224,7 +224,7 @@ bool tls_context_trusts(const struct tls_context *context, X509 *certificate, ST
 		X509_STORE_CTX_set_flags(judge, X509_V_FLAG_NO_CHECK_TIME); /* see tls_other_expiry_s() */
 		X509_STORE_CTX_set_verify_cb(judge, chain_add_namesake);
 	}
-	is_good = is_good && X509_verify_cert(judge) == 1 && !published_ends(store, certificate);
+	is_good = is_good && X509_verify_cert(judge) == 1 && !certificate_has_ended(store, certificate);
 	STACK_OF(X509) *chain = is_good ? X509_STORE_CTX_get0_chain(judge) : NULL;
 	for (int at = 0; at < sk_X509_num(chain) && is_good; at++)
 		is_good = !context_is_revoked(judge, sk_X509_value(chain, at));
@@ -266,7 +266,7 @@ static int context_judge_owner(X509_STORE_CTX *judge, SSL *ssl)
 	bool is_peer_port = options->for_peers && SSL_is_server(ssl); /* See tls_published_end(). */
 	if (!context_fits_other(ssl, certificate))
 		X509_STORE_CTX_set_error(judge, X509_V_ERR_INVALID_PURPOSE);
-	else if (!is_peer_port && published_ends(X509_STORE_CTX_get0_store(judge), certificate))
+	else if (!is_peer_port && certificate_has_ended(X509_STORE_CTX_get0_store(judge), certificate))
 		X509_STORE_CTX_set_error(judge, X509_V_ERR_CERT_REVOKED);
 	else if (!names_are_allowed(certificate, options))
 		X509_STORE_CTX_set_error(judge, X509_V_ERR_CERT_REJECTED);

@@ -28,6 +28,14 @@ enum tls_fault tls_fault_of(long verdict, unsigned long error, bool *ret_by_othe
 enum tls_kind certificate_kind(const X509 *certificate);
 /* The same CA may have made certificates for clients, and these must not pass for members. */
 bool certificate_fits_peers(X509 *certificate);
+/* Knows the serial numbers of removed members. Unlike a revocation list, it can learn more while a store is in use. */
+struct certificate_endings {
+	bool (*have)(struct certificate_endings *endings, X509 *certificate);
+};
+/* The endings are lent for the life of the store. */
+void certificate_heed_endings(X509_STORE *store, struct certificate_endings *endings);
+/* Whether this is a node's certificate from a CA of issue_ca(), and the store's endings have it by now. */
+bool certificate_has_ended(X509_STORE *store, X509 *certificate);
 /* ---- chain.c ---- */
 /* Of all certificates that a context depends on, the one that expires first. */
 struct chain_expiry {
@@ -123,8 +131,6 @@ void published_add_user(struct tls_published *published, struct tls_files *files
 unsigned published_generation(struct tls_published *published);
 /* Adds the lists that one of the context's CAs has signed, and sets its generation. */
 void published_apply(struct tls_published *published, struct tls_context *context);
-/* Whether the lists that were applied to the store's context end this certificate by now. */
-bool published_ends(X509_STORE *store, X509 *certificate);
 /* ---- revoked.c ---- */
 /* The certificates that a context rejects. Starts as all zero, and does not change once the context is in use. */
 struct revoked {

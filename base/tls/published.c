@@ -7,13 +7,11 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/container.h"
 #include "base/memory.h"
 #include "base/tls/private.h"
 
-enum {
-	PUBLISHED_USERS_MAX = 3,  /* the ports for members, observers and clients */
-	PUBLISHED_STORE_SLOT = 0, /* the application's data in an X509_STORE */
-};
+enum { PUBLISHED_USERS_MAX = 3 }; /* the ports for members, observers and clients */
 
 struct tls_published {
 	struct tls_files *users[PUBLISHED_USERS_MAX];
@@ -22,6 +20,7 @@ struct tls_published {
 	pthread_mutex_t mutex;  /* protects them; a leaf */
 	STACK_OF(X509_CRL) * lists;
 	struct ended ended;
+	struct certificate_endings endings; /* the same, for the contexts */
 };
 
 /* ---- sets of lists ---- */
@@ -98,11 +97,19 @@ static size_t lists_merge(STACK_OF(X509_CRL) * lists, STACK_OF(X509_CRL) * other
 
 /* ---- the node's lists ---- */
 
+static bool published_has_ending(struct certificate_endings *endings, X509 *certificate)
+{
+	AUTO_ARENA struct arena arena = {0};
+	return tls_published_has_ended(CONTAINER_OF(endings, struct tls_published, endings),
+	                               issue_serial(certificate, &arena));
+}
+
 struct tls_published *tls_published_new(void)
 {
 	struct tls_published *published = memory_new(sizeof *published);
 	pthread_mutex_init(&published->mutex, NULL);
 	published->lists = lists_read(BYTES_NONE);
+	published->endings.have = published_has_ending;
 	return published;
 }
 
@@ -163,25 +170,13 @@ bool tls_published_has_ended(struct tls_published *published, const char *serial
 	return has_ended;
 }
 
-bool published_ends(X509_STORE *store, X509 *certificate)
-{
-	AUTO_ARENA struct arena arena = {0};
-	struct tls_published *published = X509_STORE_get_ex_data(store, PUBLISHED_STORE_SLOT);
-	return published != NULL && certificate_kind(certificate) != TLS_KIND_FOREIGN &&
-	       tls_published_has_ended(published, issue_serial(certificate, &arena)) &&
-	       certificate_fits_peers(certificate);
-}
-
 /* The context gets its own copies, because OpenSSL sorts a list when it first searches it. */
 void published_apply(struct tls_published *published, struct tls_context *context)
 {
 	AUTO_ARENA struct arena arena = {0};
 	unsigned generation = published_generation(published);
 	X509_STORE *store = SSL_CTX_get_cert_store(tls_context_ssl(context));
-	if (X509_STORE_get_ex_data(store, PUBLISHED_STORE_SLOT) == NULL) { /* A fork shares a store that is in use. */
-		bool is_set = X509_STORE_set_ex_data(store, PUBLISHED_STORE_SLOT, published) == 1;
-		check(is_set); /* fails only without memory */
-	}
+	certificate_heed_endings(store, &published->endings);
 	STACK_OF(X509_CRL) *lists = lists_read(tls_published_text(published, &arena));
 	STACK_OF(X509) *cas = X509_STORE_get1_all_certs(store);
 	for (int at = 0; at < sk_X509_CRL_num(lists); at++) {

@@ -117,10 +117,10 @@ def make_package(pattern, arguments):
     return build_once(pattern, f"make -C {BUILDDIR} {arguments}", "packages", since=_product_time())
 
 
-def fetch(url, data=None):
+def fetch(url, data=None, seconds=30):
     """The body of the answer to an HTTP request."""
     import urllib.request  # loading it takes a third of a script's start, and most scripts never need it
-    with urllib.request.urlopen(url, data, timeout=scaled(30)) as answer:
+    with urllib.request.urlopen(url, data, timeout=scaled(seconds)) as answer:
         return answer.read().decode()
 
 

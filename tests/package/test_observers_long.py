@@ -125,6 +125,7 @@ def an_ephemeral_observer_signs_off_only_at_power_off(site):
 @after(a_member_has_the_files_of_its_etc)
 def an_observer_mounts_all_of_etc(site):
     machine = site[3]
+    site[1].run("etcfs owners numbers --yes")
     observe(site, machine, "all", "/")
     follow(site, etc.PAGE, "Set aside each machine's own files", machine=3)
     etc.mount(site, 3)

@@ -27,7 +27,7 @@ def _key(top, number, levels):
 
 def _ask(node, path, **request):
     try:
-        return json.loads(fetch(f"{node.client_url}/v3/{path}", json.dumps(request).encode()))
+        return json.loads(fetch(f"{node.client_url}/v3/{path}", json.dumps(request).encode(), SECONDS))
     except urllib.error.HTTPError as error:
         return json.load(error)
 
