@@ -285,9 +285,9 @@ def programs_read_what_the_pages_describe(site):
 
 def users_have_roles(site):
     machine = site[1]
-    machine.run("useradd --system postgres")
+    machine.run("id postgres || useradd --system postgres")
     machine.run(PERMISSIONS.take("Giving a client a directory")[0].text)
-    machine.run("runuser -u postgres -- etcdctl put /service/demo/leader p1")
+    machine.run("setpriv --reuid postgres --regid postgres --clear-groups etcdctl put /service/demo/leader p1")
     for item in PERMISSIONS.take("Users and roles", last="etcdctl --user root auth disable"):
         asked = 2 if "user add" in item.text else 1 if "--user" in item.text else 0
         machine.answer(item.text, [SECRET] * asked)
