@@ -60,7 +60,7 @@ static void owner_put_end(const struct sockaddr_storage *from, uint32_t *address
 		memcpy(address, &six->sin6_addr, sizeof six->sin6_addr);
 	else
 		memcpy(address, &four->sin_addr, sizeof four->sin_addr);
-	*port = from->ss_family == AF_INET6 ? six->sin6_port : four->sin_port;
+	memcpy(port, from->ss_family == AF_INET6 ? &six->sin6_port : &four->sin_port, sizeof *port);
 }
 
 static struct owner_end owner_end_of(uint8_t family, const uint32_t *address, uint16_t port)
