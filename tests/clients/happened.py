@@ -51,7 +51,15 @@ class Happened:
         with ThreadPoolExecutor(RANGES_AT_ONCE) as pool:
             puts = pool.map(lambda change: self._puts(node, change[0]), changes)
             for (revision, events), records in zip(changes, puts):
+                self._skip_own(node, revision)
                 self._replay(revision, events, records)
+
+    def _skip_own(self, node, until):
+        """The log leaves out etcfs's own records, such as the mark of a mount. Clients must see no change there."""
+        for revision in range(self.newest + 1, until):
+            keys = {kv.key for kv in self._ask(node, "KV.Range", {**EVERYTHING, "revision": revision}).kvs}
+            expect(not self._puts(node, revision) and keys == set(self._state), f"the log lacks revision {revision}")
+            self.newest = revision
 
     def _log(self, node):
         """[(revision, [(kind, key)])], the oldest first."""
@@ -65,9 +73,6 @@ class Happened:
         return {kv.key: record_of(kv) for kv in found.kvs}
 
     def _replay(self, revision, events, records):
-        # A founder first stores that the cluster has a mount, and how it stores owners. The log omits those two.
-        if self.newest == 1 and revision <= 4:
-            self.revisions, self.newest = {hidden: [] for hidden in range(2, revision)}, revision - 1
         expect(revision == self.newest + 1, f"the change log has revision {revision} after {self.newest}")
         events = list(self._as_etcd(events, records))
         put = {key for kind, key in events if kind == "PUT"}
