@@ -277,12 +277,19 @@ def the_close_of_a_remote_writer_is_reported(cluster):
     recorder.stop()
 
 
+def _is_ledger(fd):
+    """The supervisor opens and closes other descriptors while we look at them."""
+    with contextlib.suppress(FileNotFoundError):
+        return "etcfs-ledger" in os.readlink(fd)
+    return False
+
+
 def a_damaged_ledger_leads_to_a_new_mount(cluster):
     _, here = _directory(cluster, "damaged", file="good")
     node = cluster[2]
     restarts.wait_settled(node)
     expect(not node.logged("mount_not_taken_over"), "no other crash has lost the mount")
-    ledger = next(fd for fd in Path(f"/proc/{node.process.pid}/fd").iterdir() if "etcfs-ledger" in os.readlink(fd))
+    ledger = next(fd for fd in Path(f"/proc/{node.process.pid}/fd").iterdir() if _is_ledger(fd))
     os.kill(node.daemon_pid(), signal.SIGSTOP)
     with _opened(ledger, os.O_WRONLY) as fd:
         os.pwrite(fd, b"damage" * 100, LEDGER_FIRST_RECORD)
