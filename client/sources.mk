@@ -1,18 +1,12 @@
 # The files of client/.
 noinst_LIBRARIES += libclient.a
 libclient_a_SOURCES = \
-	client/local/capture.c client/local/capture.h \
-	client/local/checks.c client/local/checks.h \
 	client/local/except.c client/local/except.h \
 	client/local/mounts.c client/local/mounts.h \
 	client/local/namespace.c client/local/namespace.h \
 	client/local/preview.c client/local/preview.h \
-	client/local/reload.c client/local/reload.h \
 	client/local/secrets.c client/local/secrets.h \
-	client/local/services.c client/local/services.h \
-	client/local/shell.c client/local/shell.h \
 	client/local/sudoers.c client/local/sudoers.h \
-	client/local/suspect.c client/local/suspect.h \
 	client/local/synced.c client/local/synced.h \
 	client/local/template.c client/local/template.h \
 	client/local/template_facts.c client/local/template_facts.h \
@@ -27,6 +21,12 @@ libclient_a_SOURCES = \
 	client/node/locate.c client/node/locate.h \
 	client/node/login.c client/node/login.h \
 	client/node/setup_node.c client/node/setup_node.h \
+	client/reload/capture.c client/reload/capture.h \
+	client/reload/checks.c client/reload/checks.h \
+	client/reload/reload.c client/reload/reload.h \
+	client/reload/run.c client/reload/run.h \
+	client/reload/services.c client/reload/services.h \
+	client/reload/suspect.c client/reload/suspect.h \
 	client/terminal/invocation.c client/terminal/invocation.h \
 	client/terminal/signals.c client/terminal/signals.h \
 	client/terminal/table.c client/terminal/table.h \
@@ -34,9 +34,9 @@ libclient_a_SOURCES = \
 CLIENT_LIBS = libclient.a $(BACKUP_LIBS) libobject.a $(TLS_LIBS) $(CONTROL_LIBS) $(HTTP_PARSER_LIBS)
 
 # The script as a C string, without its comments.
-BUILT_SOURCES += client/local/reload_unit.inc
-CLEANFILES += client/local/reload_unit.inc
-EXTRA_DIST += client/local/reload_unit.sh
-client/local/reload.$(OBJEXT): client/local/reload_unit.inc
-client/local/reload_unit.inc: client/local/reload_unit.sh
+BUILT_SOURCES += client/reload/reload_unit.inc
+CLEANFILES += client/reload/reload_unit.inc
+EXTRA_DIST += client/reload/reload_unit.sh
+client/reload/reload.$(OBJEXT): client/reload/reload_unit.inc
+client/reload/reload_unit.inc: client/reload/reload_unit.sh
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(SED) -e '/^#/d' -e 's/[\\"]/\\&/g' -e 's/.*/"&\\n"/' $< >$@

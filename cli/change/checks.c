@@ -12,9 +12,9 @@
 #include "base/proto.h"
 #include "base/visible.h"
 #include "cli/service/followed.h"
-#include "client/local/checks.h"
-#include "client/local/services.h"
 #include "client/node/client.h"
+#include "client/reload/checks.h"
+#include "client/reload/services.h"
 
 bool change_knows_paths(const struct invocation *invocation)
 {

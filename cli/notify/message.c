@@ -9,7 +9,7 @@
 
 #include "api/control/control.h"
 #include "base/log.h"
-#include "client/local/shell.h"
+#include "client/reload/run.h"
 
 #define MESSAGE_SAFE "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 .,:/@_+-"
 

@@ -12,8 +12,8 @@
 #include "base/visible.h"
 #include "cli/service/followed.h"
 #include "cli/service/units.h"
-#include "client/local/reload.h"
 #include "client/node/client.h"
+#include "client/reload/reload.h"
 #include "client/terminal/table.h"
 
 enum {

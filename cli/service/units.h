@@ -3,7 +3,7 @@
 #pragma once
 
 #include "cli/common/command.h"
-#include "client/local/services.h"
+#include "client/reload/services.h"
 
 /* Resolves an alias, such as sshd for ssh. Otherwise returns the name itself. */
 const char *units_real_name(const char *name, struct arena *arena);

@@ -10,8 +10,8 @@
 #include "cli/sync/unit.h"
 #include "cli/sync/warnings.h"
 #include "client/local/except.h"
-#include "client/local/suspect.h"
 #include "client/node/setup_node.h"
+#include "client/reload/suspect.h"
 #include "sync/policy/guards.h"
 
 static const struct choice add_pull = {.winner = SIDE_CLUSTER, .below = "", .is_only_for_added = true};

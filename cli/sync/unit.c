@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/sync/unit.h"
 
-#include "client/local/shell.h"
+#include "client/reload/run.h"
 #include "sync/machine/boot.h"
 #include "sync/service/serve.h"
 

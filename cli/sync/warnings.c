@@ -15,9 +15,9 @@
 #include "base/map.h"
 #include "base/mount_table.h"
 #include "cli/common/command.h"
-#include "client/local/reload.h"
-#include "client/local/shell.h"
-#include "client/local/suspect.h"
+#include "client/reload/reload.h"
+#include "client/reload/run.h"
+#include "client/reload/suspect.h"
 #include "sync/source/hosts.h"
 
 /* For a command, only its first word is looked up, and only if the shell would not have to expand that word. */

@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "client/local/shell.h"
 #include "client/local/synced.h"
+#include "client/reload/run.h"
 
 enum { BOOT_CGROUP_BYTES = 4096, BOOT_US_PER_MS = 1000 };
 

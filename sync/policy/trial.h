@@ -12,7 +12,7 @@
  */
 #pragma once
 
-#include "client/local/shell.h"
+#include "client/reload/run.h"
 #include "sync/policy/context.h"
 
 /* The steps that one run of the checks is about. The steps of one change have been pending since the same moment. */

@@ -23,8 +23,8 @@
  */
 #pragma once
 
-#include "client/local/capture.h"
-#include "client/local/shell.h"
+#include "client/reload/capture.h"
+#include "client/reload/run.h"
 #include "sync/policy/context.h"
 
 enum probe_kind {

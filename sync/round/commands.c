@@ -6,8 +6,8 @@
 #include <sys/param.h>
 
 #include "base/clock.h"
-#include "client/local/checks.h"
-#include "client/local/reload.h"
+#include "client/reload/checks.h"
+#include "client/reload/reload.h"
 #include "sync/policy/trial.h"
 #include "sync/source/files.h"
 

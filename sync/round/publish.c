@@ -8,7 +8,7 @@
 
 #include "base/clock.h"
 #include "base/proto.h"
-#include "client/local/checks.h"
+#include "client/reload/checks.h"
 #include "sync/cluster/templates.h"
 #include "sync/policy/outcome.h"
 #include "sync/policy/tree.h"

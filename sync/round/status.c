@@ -4,7 +4,7 @@
 
 #include "base/bug.h"
 #include "base/clock.h"
-#include "client/local/checks.h"
+#include "client/reload/checks.h"
 
 struct policy round_policy(struct round *round)
 {

@@ -5,7 +5,7 @@
 #include <sys/param.h>
 
 #include "base/log.h"
-#include "client/local/reload.h"
+#include "client/reload/reload.h"
 #include "sync/machine/boot.h"
 #include "sync/machine/machine.h"
 #include "sync/round/revert.h"

@@ -15,7 +15,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/proto.h"
-#include "client/local/shell.h"
+#include "client/reload/run.h"
 #include "sync/service/channel.h"
 #include "sync/service/service.pb-c.h"
 #include "sync/service/worker.h"

@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "base/dial.h"
 #include "base/proto.h"
-#include "client/local/reload.h"
+#include "client/reload/reload.h"
 #include "sync/cluster/cluster.h"
 #include "sync/policy/runs.h"
 

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
-#include "client/local/shell.h"
+#include "client/reload/run.h"
 #include "sync/machine/install.h"
 #include "sync/policy/outcome.h"
 

@@ -67,7 +67,7 @@ LAYERS = {
            "stage", "follow", "virtual", "op", "restart"],
     "api": ["proto", "service", "events", "json", "http", "auth", "rpc", "etcd", "page", "gateway", "grpc",
             "rollout", "control"],
-    "client": ["terminal", "node", "local"],
+    "client": ["terminal", "node", "local", "reload"],
     "sync": ["policy", "machine", "state", "cluster", "source", "round", "service"],
     "cli": ["common", "local", "service", "keys", "change", "diff", "git", "files", "together", "backup", "sync",
             "restore", "history", "undo", "rollout", "cert", "cluster", "setup", "notify", "parser"],

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "client/local/except.h"
-#include "client/local/suspect.h"
+#include "client/reload/suspect.h"
 
 #define TOP "/etc/a"
 

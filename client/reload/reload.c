@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client/local/reload.h"
+#include "client/reload/reload.h"
 
 #include <fnmatch.h>
 #include <inttypes.h>
@@ -14,7 +14,7 @@ enum { RELOAD_IDLE_SECONDS = 1, RELOAD_TICK_US = 4000 /* by which the timestamp 
 #define RELOAD_EXITED " exited after its reload" /* as in reload_unit.sh */
 
 static const char reload_unit_script[] =
-#include "client/local/reload_unit.inc"
+#include "client/reload/reload_unit.inc"
     ;
 
 bool reload_is_unit(const char *reload)

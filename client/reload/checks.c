@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client/local/checks.h"
+#include "client/reload/checks.h"
 
 #include <fnmatch.h>
 #include <glob.h>

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client/local/suspect.h"
+#include "client/reload/suspect.h"
 
 #include <fnmatch.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "client/local/except.h"
-#include "client/local/reload.h"
+#include "client/reload/reload.h"
 
 struct suspicion {
 	const char *reason; /* NULL: the value looks right */

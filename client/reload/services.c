@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client/local/services.h"
+#include "client/reload/services.h"
 
 #include <glob.h>
 #include <string.h>

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "base/problem.h"
-#include "client/local/shell.h"
+#include "client/reload/run.h"
 
 #define SERVICES_UNITS "/etc/systemd/system"
 /* The drop-in sets this variable to the service's name, so that `etcfs watch` reads it. */

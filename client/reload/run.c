@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client/local/shell.h"
+#include "client/reload/run.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,7 +16,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "client/local/capture.h"
+#include "client/reload/capture.h"
 #include "client/terminal/signals.h"
 
 enum {

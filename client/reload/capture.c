@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client/local/capture.h"
+#include "client/reload/capture.h"
 
 #include <errno.h>
 #include <fcntl.h>

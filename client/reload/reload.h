@@ -2,9 +2,9 @@
 /* Makes services use the new files of a synced path: systemd's daemon-reload for unit files, and then each --reload. */
 #pragma once
 
-#include "client/local/services.h"
-#include "client/local/shell.h"
 #include "client/local/synced.h"
+#include "client/reload/run.h"
+#include "client/reload/services.h"
 
 /* How many commands reload_run() runs. Each takes at most SHELL_SECONDS_MAX. */
 unsigned reload_count(const struct synced *synced);

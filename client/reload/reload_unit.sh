@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Runs `systemctl $verb $unit`. If the unit has failed or $has_exited, it is restarted instead, provided it $may_start.
 # So is a unit that waits for an automatic restart after a failure. With $only_revives, any other unit is an error.
-# The script is compiled into client/local/reload.c, which sets these variables.
+# The script is compiled into client/reload/reload.c, which sets these variables.
 #
 # Restarts on request count towards a unit's start limit (systemd.unit(5), StartLimitBurst=), so a few quick saves
 # would stop it. reset-failed clears that count, but it also makes a failed unit look as if it was stopped on purpose.

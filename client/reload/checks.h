@@ -2,8 +2,8 @@
 /* The checks of a synced path: the built-in ones for sudo and sshd, and those of --check. */
 #pragma once
 
-#include "client/local/shell.h"
 #include "client/local/synced.h"
+#include "client/reload/run.h"
 
 /* How many commands checks_run() may run. Each takes at most SHELL_SECONDS_MAX. */
 unsigned checks_count(const struct synced *synced);
