@@ -28,6 +28,7 @@ libclient_a_SOURCES = \
 	client/reload/services.c client/reload/services.h \
 	client/reload/suspect.c client/reload/suspect.h \
 	client/terminal/invocation.c client/terminal/invocation.h \
+	client/terminal/question.c client/terminal/question.h \
 	client/terminal/signals.c client/terminal/signals.h \
 	client/terminal/table.c client/terminal/table.h \
 	client/terminal/terminal.c client/terminal/terminal.h

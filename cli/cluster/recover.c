@@ -150,7 +150,7 @@ static enum cli_exit recover_confirm(struct recovery *recovery)
 		           ? EXIT_OK
 		           : change_declined();
 	fflush(stdout);
-	return command_fail(EXIT_USAGE, "nothing was changed; to continue without a terminal, pass --yes%s",
+	return command_fail(EXIT_FAILED, "nothing was changed; to continue without a terminal, pass --yes%s",
 	                    is_answered ? ""
 	                                : ", and say with '--rolled-back no' or '--rolled-back yes' whether this "
 	                                  "machine's disk was restored from a snapshot and has not caught up since");

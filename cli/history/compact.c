@@ -6,10 +6,10 @@
 
 #include "base/clock.h"
 #include "base/when.h"
-#include "cli/change/change.h"
+#include "cli/common/command.h"
 #include "cli/common/moment.h"
 #include "client/node/client.h"
-#include "client/terminal/terminal.h"
+#include "client/terminal/question.h"
 
 enum { COMPACT_ASK_MS = 100, COMPACT_SILENT_MS = 5000, COMPACT_OTHERS_MS = 15000 };
 
@@ -36,7 +36,7 @@ static enum cli_exit compact_confirm(const struct invocation *invocation, Etcfs_
 	request->when = arena_format(arena, "%" PRId64, response->compacted_revision);
 	const char *question = arena_format(arena, "Permanently erase the history of all files before %s?",
 	                                    compact_point(response, arena));
-	return terminal_confirm(question) ? EXIT_OK : change_declined();
+	return question_ask(invocation, &(struct question){.text = question});
 }
 
 /* Until the node has erased the old data from its disk. Other members get a limited time, and the answer names those
@@ -99,7 +99,7 @@ static enum cli_exit command_compact(const struct invocation *invocation, struct
 	enum cli_exit status = strcmp(when, "now") != 0 ? moment_read(when, arena, &moment) : EXIT_OK;
 	request.when = (char *)moment.when;
 	request.dry_run = invocation->dry_run;
-	if (status == EXIT_OK && change_asks_first(invocation))
+	if (status == EXIT_OK && question_is_open(invocation))
 		status = compact_confirm(invocation, &request, arena);
 	if (status == EXIT_OK)
 		status = client_ask(invocation, "compact", &request.base, arena, &response);
@@ -125,7 +125,7 @@ const struct command cmd_compact = {
     .help = "Use this after a secret was saved by mistake: first delete or overwrite the file, then compact.\n"
             "It erases every version that was replaced or deleted up to WHEN (default: now) from the history\n"
             "and the members' disks. Current files are not affected. This cannot be undone, so it is for\n"
-            "administrators only, and asks first on a terminal.\n"
+            "administrators only, and asks first; a script must pass --yes.\n"
             "\n"
             "The command returns when this node has erased the data, and lists the places that may still\n"
             "hold a copy, such as backups and stopped members. Always rotate a leaked secret as well.\n"

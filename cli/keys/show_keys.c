@@ -10,6 +10,7 @@
 #include "cli/common/moment.h"
 #include "cli/keys/leases.h"
 #include "client/node/client.h"
+#include "client/terminal/question.h"
 #include "client/terminal/terminal.h"
 
 static ProtobufCBinaryData keys_argument(const struct invocation *invocation, size_t at)
@@ -157,6 +158,9 @@ static enum cli_exit command_del(const struct invocation *invocation, struct are
 	    .recursive = invocation->recursive,
 	    .keep_files = true,
 	};
+	const char *key = invocation->arguments[0];
+	if (invocation->recursive && key[0] != '\0' && key[strspn(key, "/")] == '\0')
+		TRY_EXIT(question_ask(invocation, &(struct question){.text = "Delete every file in the cluster?"}));
 	return client_change(invocation, "delete", &request.base, arena);
 }
 
@@ -167,11 +171,12 @@ const struct command cmd_del = {
     .summary = "delete a file, directory or key",
     .usage = "KEY",
     .arguments = {{.type = ARG_RAW_KEY_TO_CHANGE}},
-    .options = {OPT_TIMEOUT, OPT_DELETE_RECURSIVE},
+    .options = {OPT_TIMEOUT, OPT_DELETE_RECURSIVE, OPT_YES},
     .run = command_del,
     .help = "Deletes KEY on all machines. A directory (KEY with a trailing '/') must be empty, unless you\n"
             "pass --recursive. Up to 10,000 keys are deleted atomically; a larger tree takes several\n"
-            "revisions, in reverse order of the keys. etcfs rm is an alias of this command.\n"
+            "revisions, in reverse order of the keys. It asks before it deletes all of /; a script must pass\n"
+            "--yes. etcfs rm is an alias of this command.\n"
             "\n"
             "Examples\n"
             "  etcfs del /motd\n"

@@ -9,8 +9,8 @@ from lib.harness import scaled, until
 
 
 def publish(cluster, *words, status=0, node=None, seconds=READY_SECONDS):
-    return (node or cluster[1]).etcfs("cert", "revoke", "--publish", "--timeout", f"{int(scaled(seconds))}s", *words,
-                                      status=status, cwd=cluster.folder)
+    return (node or cluster[1]).etcfs("cert", "revoke", "--publish", "--yes", "--timeout", f"{int(scaled(seconds))}s",
+                                      *words, status=status, cwd=cluster.folder)
 
 
 def add_own_observer(cluster, profile, upstreams, program=None):

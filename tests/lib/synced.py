@@ -191,7 +191,7 @@ class Site(SteadyCluster):
     @contextlib.contextmanager
     def machines(self, count):
         """New machines, and an empty cluster."""
-        self[1].etcfs("del", "--recursive", "/", status=None)
+        self[1].etcfs("del", "--yes", "--recursive", "/", status=None)
         machines = [Machine(self.folder / f"m{number}", self.nodes[(number - 1) % len(self.nodes)], number)
                     for number in range(1, count + 1)]
         try:

@@ -148,7 +148,7 @@ def a_removal_is_no_sign_off_and_the_role_reinstalls(site):
 @after(each_observer_gets_its_own_certificate)
 def a_revocation_disconnects_only_one_observer(site):
     expect_fleet(site)
-    site[1].run("etcfs cert revoke --publish n3")
+    site[1].run("etcfs cert revoke --publish --yes n3")
     expect_fleet(site, gone=[site[3]])
     site[1].run("etcfs rollout --forget web/n3")
     expect_fleet(site, signed_off=[site[3]])

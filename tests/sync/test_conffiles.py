@@ -95,7 +95,7 @@ def _syncing(cluster, nodes, options=""):
             until(lambda machine=machine: machine.node.etcfs("rollout", "--forget", "/", status=None).count("nothing"),
                   ARRIVAL_SECONDS, "the node has forgotten the machine")
             shutil.rmtree(machine.root)
-        cluster[1].etcfs("del", "--recursive", "/", status=None)
+        cluster[1].etcfs("del", "--yes", "--recursive", "/", status=None)
 
 
 def an_upgrade_is_published_when_the_last_machine_has_it(cluster):

@@ -100,7 +100,7 @@ class _Fleet(ObservedCluster):
 
     def revoke(self, node):
         """The machine keeps running, as a stolen one would."""
-        self.cert("revoke", "--publish", "--data-dir", str(self.member.data), node.name)
+        self.cert("revoke", "--publish", "--yes", "--data-dir", str(self.member.data), node.name)
         until(lambda: self.listed()[node.name]["gone"], SECONDS, "the revoked observer is disconnected")
         expect(f"web/{node.name}" in self.roll_out(status=1, timeout="3s"), "the rollout names it")
         self.member.etcfs("rollout", "--forget", f"web/{node.name}")

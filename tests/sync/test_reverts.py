@@ -85,7 +85,7 @@ def an_abort_acknowledges_only_the_askers_changes(cluster):
         _save(cluster, BERT, "main", "1")
         _save(cluster, ANNA, "main", "2")
         _save(cluster, BERT, "new/file", "1")
-        said = _as(cluster, ANNA, "rollout abort /app")
+        said = _as(cluster, ANNA, "rollout abort --yes /app")
         berts = {("/app/main", BERT), ("/app/new/file", BERT)}
         expect(_named(said) == berts | {("/app/main", ANNA)} and _warned(cluster) == berts, said)
         _save(cluster, ANNA, "main", "3")
@@ -122,6 +122,7 @@ def an_abort_asks_before_it_undoes_several_peoples_changes(cluster):
             _save(cluster, BERT, "cert", "renewed")
             said = typed(cluster[1], "rollout", "abort", "/app", answer="n", status=1)
             expect(_named(said, "pending") == {("/app/main", ANNA), ("/app/cert", BERT)}, said)
+            expect("--yes" in _rollout(cluster, "abort /app", status=1), "a script must confirm")
             expect(load(cluster[1] / "app/main") == "1", "nothing was reverted")
             typed(cluster[1], "rollout", "abort", *options, "/app", answer=answer)
             expect(load(cluster[1] / "app/main") == "0", "now it is")
@@ -132,7 +133,7 @@ def a_revert_of_very_many_files_still_fits_in_the_plan(cluster):
         sh(f"rm -rf many; mkdir many; cd many; seq -f {'x' * 240}%g 300 | xargs touch", cwd=cluster.folder)
         _as(cluster, ANNA, f"apply {cluster.folder / 'many'} --to /app/many")
         _save(cluster, ANNA, "main", "1")
-        said = _rollout(cluster, "abort /app")
+        said = _rollout(cluster, "abort --yes /app")
         expect("further changes" in said and len(said.splitlines()) < 30, said)
         expect(_plan(cluster)["plan"]["reverted"]["unlisted"] > 0, "the plan counts the rest")
 

@@ -81,7 +81,7 @@ def _syncing(cluster, nodes, plan, name="app", options=OPTIONS, top="/etc"):
             until(lambda machine=machine: machine.node.etcfs("rollout", "--forget", "/", status=None).count("nothing"),
                   ARRIVAL_SECONDS, "the node has forgotten the machine")
             shutil.rmtree(machine.root)
-        cluster[1].etcfs("del", "--recursive", "/", status=None)
+        cluster[1].etcfs("del", "--yes", "--recursive", "/", status=None)
 
 
 def a_path_outside_etc_is_staged_but_its_ssh_keys_are_not(cluster):
@@ -462,7 +462,7 @@ def only_sound_plans_of_root_count(cluster):
 def an_undo_of_everything_brings_back_a_deleted_plan_but_rewinds_none(cluster):
     n1 = cluster[1]
     with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all") as machines:
-        for wipe in ("rm -r etcfs-rollouts app", f"{BUILDDIR}/etcfs --data-dir {n1.data} del --recursive /"):
+        for wipe in ("rm -r etcfs-rollouts app", f"{BUILDDIR}/etcfs --data-dir {n1.data} del -y --recursive /"):
             sh(wipe, cwd=n1.mount)
             n1.etcfs("undo", "--yes", "/")
             _wait_state(cluster, "idle")

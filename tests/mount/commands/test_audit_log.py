@@ -159,7 +159,7 @@ def compacted_changes_are_said(cluster):
     for number in range(5):
         save(cluster[1] / "file", str(number))
     compacted = etcdctl.revision(cluster[1])
-    cluster[1].etcfs("compact", str(compacted))
+    cluster[1].etcfs("compact", "--yes", str(compacted))
     node.start().wait_ready()
     until(lambda: changes(node) and changes(node)[-1]["revision"] >= compacted, 20, "the log goes on")
     gap = next((line for line in lines(node) if "compacted_from" in line), None)

@@ -226,7 +226,7 @@ def a_closed_pipe_ends_the_patch_in_silence(cluster):
 
 
 def the_patch_says_where_the_history_ends(cluster):
-    cluster.sh("echo 1 >short; echo 2 >short; etcfs compact; echo 3 >short")
+    cluster.sh("echo 1 >short; echo 2 >short; etcfs compact -y; echo 3 >short")
     said = cluster[1].etcfs("log", "-p", "/short")
     expect("-2\n+3\n" in said and "-1\n" not in said and "unknown /short: the history before" in said, said)
 

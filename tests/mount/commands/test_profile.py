@@ -85,7 +85,7 @@ def commands_for_all_files_leave_profiles_alone(cluster):
     for path in ".etcfs:x%00etcfs.profile", ".etcfs:x%00etcfs.profile/mine":
         sh(f"mkdir {n1.mount}/.etcfs/keys/{path}", status=FAILED)
     for words in (("apply", "--yes", "--delete", empty, "--to", "/"), ("restore", "--yes", "--at", revision, "/"),
-                  ("del", "--recursive", "/"), ("restore", "--yes", "--from", cluster.folder / "early", "/"),
+                  ("del", "--yes", "--recursive", "/"), ("restore", "--yes", "--from", cluster.folder / "early", "/"),
                   ("compact", "--yes")):
         n1.etcfs(*words)
         expect(n1.etcfs("profile", "list") == before, f"{words} has changed the profiles")

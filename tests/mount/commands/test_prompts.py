@@ -30,6 +30,7 @@ def compact_erases_only_what_was_confirmed(cluster):
 
     saves("old", "shown")
     typed(node, "compact", answer="n", status=1)
+    expect("--yes" in node.etcfs("compact", status=1), "a script must confirm")
     expect(kept() == ["old", "shown"], f"nothing was erased: {kept()}")
     typed(node, "compact", answer="y", meanwhile=lambda: saves("later", "latest"))
     expect(kept() == ["shown", "later", "latest"], f"saves during the question keep their history: {kept()}")

@@ -388,7 +388,7 @@ def random_edits_are_undone_exactly(team):
 def a_partly_compacted_edit_is_refused(team):
     team.begin(SMALL)
     revisions = team.edit("rm f g sub/h")
-    team[1].etcfs("compact", team.revision() - 1)
+    team[1].etcfs("compact", "--yes", team.revision() - 1)
     for words in ([team.key], ["--edit", revisions], [f"{team.key}/sub"]):
         _expect_refused(team, words, "compacted")
     expect("(before: unknown)" in typed(team[1], "log", "-p", team.key), "the log names no revision to restore")

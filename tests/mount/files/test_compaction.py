@@ -124,7 +124,7 @@ def etcfs_compact_removes_secrets_from_the_stores(cluster):
         (n1 / name).unlink()
     n1.etcfs("compact", "--dry-run")
     expect((n1 / f".etcfs/at/{old}/small").read_bytes() == secrets["small"], "a dry run removes nothing")
-    done = json.loads(n1.etcfs("compact", "--json"))
+    done = json.loads(n1.etcfs("compact", "--yes", "--json"))
     expect(any("backups" in copy for copy in done["copies"]), f"it names the copies: {done}")
     expect(errno_of(os.stat, n1 / f".etcfs/at/{old}") == errno.ENODATA, "the history has ended")
     for node in cluster:

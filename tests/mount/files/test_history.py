@@ -235,7 +235,7 @@ def compacted_revisions_do_not_exist(cluster):
     then = now(cluster)
     save(n1 / "fading", "two")
     with open(at(n1, then, "fading"), encoding="ascii") as held:
-        n1.etcfs("compact", now(cluster))
+        n1.etcfs("compact", "--yes", now(cluster))
         expect(held.read() == "one", "an open file can still be read after the compaction")
     for node in cluster:
         sh("ls", cwd=node.mount)  # this lets the node apply the compaction

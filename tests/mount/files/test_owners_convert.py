@@ -28,7 +28,7 @@ def a_numeric_cluster_warns_about_service_accounts(site):
 
 @after(a_numeric_cluster_warns_about_service_accounts)
 def a_conversion_asks_and_then_repairs_the_other_machines(site):
-    said = on(site[1], "etcfs owners names", status=2)
+    said = on(site[1], "etcfs owners names", status=1)
     expect("number -> name" in said and "--yes" in said and revision_of(site[1]) == site.numeric, said)
     before = (site[2] / "app/key").stat().st_mtime_ns
     on(site[1], "ln app/key app/link; etcfs owners names --yes")

@@ -43,7 +43,7 @@ def leak(cluster):
 
 def compact(node):
     """The places that may still have a copy."""
-    return node.etcfs("compact").partition("may still exist in:")[2]
+    return node.etcfs("compact", "--yes").partition("may still exist in:")[2]
 
 
 def every_member_erases_its_log_and_its_store(cluster):
@@ -84,14 +84,14 @@ def a_time_in_the_future_erases_nothing(cluster):
     expect("'6 months ago'" in node.etcfs("compact", "6 months", status=2), "a duration is no time")
     soon = time.strftime("%FT%TZ", time.gmtime(time.time() + 300))  # so near that only the daemon can judge it
     for when in ("tomorrow", "+6 months", "2100-01-01", soon):
-        for words in (("compact", when), ("restore", "--at", when, "/file")):
+        for words in (("compact", "--yes", when), ("restore", "--at", when, "/file")):
             expect("in the future" in node.etcfs(*words, status=1), f"{words} is refused")
         expect("new" in node.etcfs("get", "--at", when, "/file"), f"get accepts {when}")
         expect("file" in node.etcfs("ls", "--at", when, "/"), f"ls accepts {when}")
         expect("+new" in node.etcfs("diff", old, when, "/", status=None), f"diff accepts {when}")
         node.etcfs("export", "--at", when, "/", node.folder / when)
         expect(load(node.folder / when / "file") == "new", f"export accepts {when}")
-    node.etcfs("compact", "-6mo")
+    node.etcfs("compact", "--yes", "-6mo")
     expect(load(node / f".etcfs/at/{old}/file") == "old", "the history is still there")
 
 
