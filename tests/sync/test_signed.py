@@ -23,9 +23,17 @@ def _deploy(ci, text):
     ci.sh(f"cd $ROOT; mkdir -p sites; echo {text} >sites/a.conf; {DEPLOY}")
 
 
+def _deploy_later(ci, server, text):
+    until(lambda: ci.sh("[ $(date +%s) -gt $(cat $ROOT/sites/.serial) ] && echo later || :"), ARRIVAL_SECONDS,
+          "the serial number has grown")
+    _deploy(ci, text)
+    server.wait_for("sites/a.conf", f"{text}\n")
+
+
 def _expect_refused(server, what):
     said = server.sh("etcfs rollout --wait /sites", 1)
     expect("check_failed" in said and server.text("sites/a.conf") == "second\n", f"{what}: {said}")
+    return said
 
 
 @contextlib.contextmanager
@@ -48,18 +56,20 @@ def a_server_installs_only_what_ci_has_signed_last(site):
         server.serve()
         server.wait_for("sites/a.conf", "first\n")
         first = node.status()["revision"]
-        until(lambda: ci.sh("[ $(date +%s) -gt $(cat $ROOT/sites/.serial) ] && echo later || :"), ARRIVAL_SECONDS,
-              "the serial number has grown")
-        _deploy(ci, "second")
+        _deploy_later(ci, server, "second")
+        server.sh("etcfs rollout --wait /sites; etcfs rollout plan /sites --stages 1,ask,all --bake 0")
+        _deploy_later(ci, server, "aborted")
+        until(lambda: '"approval"' in node.etcfs("rollout", "plan", "--json"), ARRIVAL_SECONDS, "it needs approval")
+        node.etcfs("rollout", "abort", "--yes", "/sites")
         server.wait_for("sites/a.conf", "second\n")
-        server.sh("etcfs rollout --wait /sites")
+        server.sh("etcfs rollout plan --remove /sites; etcfs rollout --wait /sites")
         second = node.status()["revision"]
         for change in UNSIGNED_CHANGES:
             ci.sh(f"cd {node / 'sites'}; {change}")
             _expect_refused(server, change)
             node.etcfs("restore", "--yes", "--at", second, "/sites")
         node.etcfs("restore", "--yes", "--at", first, "/sites")
-        _expect_refused(server, "an older signed version")
+        expect("older than the last two" in _expect_refused(server, "an older signed version"), "the check says why")
         _deploy(ci, "first")
         server.wait_for("sites/a.conf", "first\n")
 
