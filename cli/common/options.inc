@@ -148,7 +148,7 @@ OPTION(OPT_TEST_TIMEOUT, .name = "--test-timeout", .argument = "TIME", .type = A
 OPTION(OPT_STOPPED_IF, .name = "--stopped-if", .argument = "COMMAND", .type = ARG_TEXT, FIELD(stopped_if),
        .help = "succeeds while the service is stopped on purpose (a standby)")
 OPTION(OPT_STAGED, .name = "--staged", FIELD(staged),
-       .help = "install changes in the stages of the rollout plan")
+       .help = "follow the rollout plan (default); --staged=false opts out")
 OPTION(OPT_GROUPS, .name = "--groups", .argument = "NAMES", .type = ARG_TEXT, FIELD(groups), .repeats = true,
        .help = "with --users: also sync membership of these groups: sudo,adm")
 OPTION(OPT_RECEIVE_ONLY, .name = "--receive-only", FIELD(receive_only),

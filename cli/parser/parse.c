@@ -158,7 +158,7 @@ enum cli_exit command_parse(int argc, char *const *argv, struct invocation *ret_
                             const struct command **ret_command)
 {
 	struct command_words words = {.argv = argv, .argc = argc, .at = 1};
-	struct invocation invocation = {0};
+	struct invocation invocation = {.staged = true};
 	while (words.at < argc) {
 		enum cli_exit status = command_read_word(&words, &invocation);
 		if (status != EXIT_OK)

@@ -37,7 +37,7 @@ static enum cli_exit add_describe(const struct session *session, const char *wor
 	                          .tests = add_values(invocation->tests),
 	                          .test_timeout = invocation->test_timeout,
 	                          .stopped_if = invocation->stopped_if,
-	                          .is_staged = invocation->staged,
+	                          .is_unstaged = !invocation->staged,
 	                          .is_system_file = invocation->allow_system_file,
 	                          .except = (const char **)invocation->except,
 	                          .except_count = add_values(invocation->except).count,
@@ -354,8 +354,8 @@ const struct command cmd_sync_add = {
             "\n"
             "--test runs after each reload. If it still fails after --test-timeout, or the machine loses\n"
             "contact with the cluster, the machine restores its previous files. A local edit is tested\n"
-            "before it is published. With --staged, incoming changes wait for this machine's stage; see\n"
-            "etcfs rollout plan. Accounts, sudo rules and SSH keys are never tested, staged or reverted.\n"
+            "before it is published. If the path has an etcfs rollout plan, incoming changes wait for this\n"
+            "machine's stage. Accounts, sudo rules and SSH keys are never tested, staged or reverted.\n"
             "\n"
             "A machine whose service is stopped on purpose is a standby: it installs changes, but neither\n"
             "passes nor fails a rollout. Sync recognizes a stopped unit in --reload. For other services,\n"
@@ -374,7 +374,7 @@ const struct command cmd_sync_add = {
             "Examples\n"
             "  etcfs sync add --dry-run /etc/hosts\n"
             "  etcfs sync add /etc/nginx --check 'nginx -t' --reload nginx\n"
-            "  etcfs sync add /etc/nginx --reload nginx --test 'curl -fsS localhost' --staged\n"
+            "  etcfs sync add /etc/nginx --reload nginx --test 'curl -fsS localhost'\n"
             "  etcfs sync add /etc/nginx --as /staging/nginx --except 'conf.d/local*'\n"
             "  etcfs sync add /opt/app/conf --as /app\n"
             "  etcfs sync add --users --groups sudo\n",

@@ -26,7 +26,7 @@ Etcfs__Control__SyncSettings *list_settings(const struct synced *synced, struct 
 	    .n_tests = synced->tests.count,
 	    .test_timeout = (char *)(synced->test_timeout ?: ""),
 	    .stopped_if = (char *)(synced->stopped_if ?: ""),
-	    .staged = synced->is_staged,
+	    .staged = synced_is_staged(synced),
 	    .groups = (char **)groups.words,
 	    .n_groups = groups.count,
 	    .on_conflict = (char *)(synced_conflict_word(synced) ?: "default"),

@@ -212,9 +212,9 @@ void warnings_print(const struct synced *synced, struct arena *arena)
 		warn_of_container_check(synced->checks.words[at]);
 	if (synced_is_users(synced))
 		return;
-	if ((synced->tests.count != 0 || synced->is_staged) && control_access_of(synced->path) != CONTROL_ACCESS_NONE)
+	if (synced->tests.count != 0 && control_access_of(synced->path) != CONTROL_ACCESS_NONE)
 		command_fail(EXIT_OK,
-		             "warning: --test and --staged have no effect on %s, because changes to sudo rules and SSH "
+		             "warning: --test has no effect on %s, because changes to sudo rules and SSH "
 		             "keys are never delayed or reverted",
 		             synced->path);
 	warn_of_file_type(synced->path);

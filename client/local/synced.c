@@ -256,8 +256,8 @@ struct synced_options synced_options(const struct synced *synced, struct arena *
 		options_add(&options, "test-timeout", synced->test_timeout, arena);
 	if (synced->stopped_if != NULL)
 		options_add(&options, "stopped-if", synced->stopped_if, arena);
-	if (synced->is_staged)
-		options_add(&options, "staged", NULL, arena);
+	if (synced->is_unstaged)
+		options_add(&options, "staged", "false", arena);
 	if (synced->groups != NULL)
 		options_add(&options, "groups", synced->groups, arena);
 	if (synced->on_conflict != SYNCED_CONFLICT_DEFAULT)
@@ -306,6 +306,8 @@ const char *synced_flag(const struct synced *synced, struct synced_option option
 		           : NULL;
 	if (strcmp(option.name, "as") == 0 && strcmp(option.value, synced_default_key(synced)) == 0)
 		return NULL;
+	if (strcmp(option.name, "staged") == 0)
+		return "--staged=false";
 	return arena_format(arena, "--%s %s", option.name, synced_quote(option.value, arena));
 }
 
@@ -337,6 +339,11 @@ bool synced_equal(const struct synced *left, const struct synced *right)
 bool synced_is_users(const struct synced *synced)
 {
 	return strcmp(synced->path, SYNCED_USERS) == 0;
+}
+
+bool synced_is_staged(const struct synced *synced)
+{
+	return !synced->is_unstaged && !synced_is_users(synced);
 }
 
 bool synced_is_outside_etc(const struct synced *synced)
@@ -447,13 +454,13 @@ enum err synced_complete(struct synced *synced, struct arena *arena, struct prob
 	if (!is_users)
 		TRY(synced_check_path(synced, arena, ret_problem));
 	synced->is_system_file = synced->is_system_file && !is_users && synced_never(synced->path) != NULL;
+	synced->is_unstaged = synced->is_unstaged && !is_users;
 	if (is_users && synced->checks.count != 0)
 		return problem_set(ret_problem, "--check cannot be used with --users: accounts are always validated");
-	if (is_users && (synced->tests.count != 0 || synced->is_staged))
+	if (is_users && synced->tests.count != 0)
 		return problem_set(
 		    ret_problem,
-		    "%s cannot be used with --users, because changes to accounts are never delayed or reverted",
-		    synced->is_staged ? "--staged" : "--test");
+		    "--test cannot be used with --users, because changes to accounts are never delayed or reverted");
 	TRY(synced_read_test_timeout(synced, ret_problem));
 	if (synced->key == NULL)
 		synced->key = synced_default_key(synced);
@@ -490,6 +497,14 @@ static enum err synced_set_switch(bool *is_on, const char *word, struct problem 
 	           : problem_set(problem, "invalid value '%s'; must be true or false", word);
 }
 
+static enum err synced_set_staged(struct synced *synced, const char *word, struct problem *problem)
+{
+	bool is_staged = true;
+	TRY(synced_set_switch(&is_staged, word, problem));
+	synced->is_unstaged = !is_staged;
+	return ERR_OK;
+}
+
 /* Removes the quotes and the comment. A value with an unclosed quote stays as it is, and is then refused. */
 static const char *synced_unquote(const char *written, struct arena *arena)
 {
@@ -521,7 +536,7 @@ static enum err synced_parse_line(const struct setting_line *line, struct arena 
 	else if (strcmp(name, "stopped-if") == 0)
 		synced->stopped_if = value;
 	else if (strcmp(name, "staged") == 0)
-		return synced_set_switch(&synced->is_staged, word, problem);
+		return synced_set_staged(synced, word, problem);
 	else if (strcmp(name, "groups") == 0)
 		synced_add_groups(synced, value, arena);
 	else if (strcmp(name, "on-conflict") == 0)

@@ -38,7 +38,7 @@ struct synced {
 	enum synced_conflict on_conflict;
 	bool is_receive_only, is_paused;
 	bool is_system_file; /* --allow-system-file, and the path needs it */
-	bool is_staged;      /* incoming changes wait for this machine's stage of the rollout plan */
+	bool is_unstaged;    /* the machine has opted out of the path's rollout plan */
 	bool is_imported; /* by etcfs sync import, so the machine's own files are never published: sync/policy/join.h */
 	const char *mistake; /* in its file, with the remedy; NULL: there is none */
 };
@@ -93,6 +93,8 @@ bool synced_equal(const struct synced *left, const struct synced *right);
 bool synced_is_current(const struct synced *synced);
 
 bool synced_is_users(const struct synced *synced);
+/* Whether incoming changes wait for this machine's stage, if the path has a rollout plan. */
+bool synced_is_staged(const struct synced *synced);
 bool synced_is_outside_etc(const struct synced *synced);
 /* The rest after `top` of a path or key that is at or below it: "" or "/a/b". NULL: it is elsewhere. */
 const char *synced_rest(const char *top, const char *path);

@@ -329,12 +329,14 @@ static enum err lister_read_page(struct lister *lister, Etcfs__Control__SyncList
 	const Etcfs__Control__SyncListResponse *page;
 	bool is_local = lister->has_begun || listing->is_past;
 	request->revision = lister->has_begun ? cluster->revision : listing->revision;
-	request->gate_of = proto_data(bytes_of_string(!lister->has_begun && synced->is_staged ? synced->key : ""));
+	request->gate_of =
+	    proto_data(bytes_of_string(!lister->has_begun && synced_is_staged(synced) ? synced->key : ""));
 	request->seen_revision = listing->seen_revision;
 	request->seen_time_ns = lister->has_begun ? 0 : listing->seen_time_ns;
 	TRY(cluster_ask(cluster, &(struct cluster_call){"sync_list", &request->base, is_local, &arena}, &page,
 	                problem));
 	if (page->gate != NULL) {
+		cluster->facts.gate.exists = true;
 		cluster->facts.gate.is_closed = page->gate->is_closed;
 		cluster->facts.gate.repeats_test = page->gate->repeats_test;
 		cluster->facts.gate.reason = arena_format(listing->names->arena, "%s", page->gate->reason);

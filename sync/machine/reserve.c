@@ -94,7 +94,7 @@ static void reserve_fill(const struct reserve *reserve, const char *path, off_t 
 	bool has_files = access(arena_format(arena, "%s/%zu", path, reserve->files - 1), F_OK) == 0;
 	for (size_t at = 1; at < reserve->files && !has_files; at++)
 		mknod(arena_format(arena, "%s/%zu", path, at), S_IFREG | 0600, 0);
-	off_t size = lseek(fd, 0, SEEK_END), kept = reserve->synced->is_staged ? RESERVE_HEADROOM_MAX : 0;
+	off_t size = lseek(fd, 0, SEEK_END), kept = reserve->keeps_headroom ? RESERVE_HEADROOM_MAX : 0;
 	if (size > RESERVE_EXCESS * wanted + kept && ftruncate(fd, wanted) == 0)
 		size = wanted;
 	for (off_t step = wanted - size; size < wanted && step >= RESERVE_BLOCK_BYTES;

@@ -10,7 +10,6 @@
 #include "sync/machine/location.h"
 #include "sync/machine/spare.h"
 
-/* A staged path keeps its headroom when its files shrink, because an abort would bring the larger ones back. */
 enum { RESERVE_HEADROOM_MAX = 16 << 20 };
 
 struct reserve {
@@ -19,6 +18,8 @@ struct reserve {
 	uint64_t bytes;
 	size_t files;
 	uint64_t headroom; /* further bytes; RESERVE_SPARE takes them only up to half of the free space */
+	/* A path with a plan keeps its headroom when its files shrink, because an abort brings the larger ones back. */
+	bool keeps_headroom;
 	/* If the path is on a filesystem of its own, the top of that filesystem only gets a reserve if this is true. */
 	bool is_needed_apart;
 	struct spare_plan for_state, for_files;

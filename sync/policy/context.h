@@ -40,6 +40,7 @@ struct cluster_facts {
 	bool was_emptied;          /* etcfs sync has removed the last file of the key at some time */
 	bool removal_is_confirmed; /* no files are left, and etcfs sync has removed those that have a base here */
 	struct {
+		bool exists;        /* the path has a rollout plan, and the machine has not opted out */
 		bool is_closed;     /* a staged rollout has not reached this machine yet */
 		bool repeats_test;  /* the machine is in a running stage, so the node's questions repeat the test */
 		const char *reason; /* why it is closed */

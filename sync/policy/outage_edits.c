@@ -27,7 +27,8 @@ void outage_edits_follow(const struct policy *policy)
 	struct outage_edits *outage = &policy->state->outage;
 	int64_t revision = MAX(policy->state->revision, policy->state->sent_revision);
 	size_t waiting = 0, held = 0;
-	if (!policy->synced->is_staged || outage->revision > revision) { /* the latter after a restore of the cluster */
+	if (!synced_is_staged(policy->synced) ||
+	    outage->revision > revision) { /* the latter after a restore of the cluster */
 		*outage = (struct outage_edits){0};
 		return;
 	}

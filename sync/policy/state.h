@@ -24,7 +24,7 @@ enum verify_phase {
 	VERIFY_IDLE,
 	VERIFY_BASELINE,
 	VERIFY_TESTING,
-	VERIFY_REPEATING, /* like VERIFY_TESTING, but at the end of a stage's bake time */
+	VERIFY_REPEATING, /* like VERIFY_TESTING, but for files that are already in place */
 	VERIFY_FAILING,
 	VERIFY_REVERTED,
 	VERIFY_REJECTED,
@@ -41,13 +41,14 @@ struct verification {
 	bool retries;      /* the change is tried again after its revert */
 	uint32_t reboots;  /* during this attempt */
 	bool may_be_fatal; /* the reverted edit may keep the service from starting: see verify_revert() */
+	bool covers_files; /* a test has begun since the last step that was exempt from one */
 	/* Before the change: */
 	bool was_failing, had_contact, had_room;
 	const char *peers; /* as in struct probe_result */
 	/* With the change; NULL: none */
 	const char *failure, *output;
 	bool has_lost_contact;
-	bool precedes_change; /* the test has run while the machine was waiting for its stage */
+	bool precedes_change; /* the test has run outside a stage, and without a change that it could revert */
 	bool is_broken;       /* a change has failed its first test, and no test has passed since */
 	bool must_pass;       /* a change may have stopped the service, so being a standby does not excuse an edit */
 	bool is_standby;      /* the service was stopped on purpose. It is not saved: each round finds out at its end */
@@ -70,6 +71,7 @@ struct state {
 	const char *machine_id;              /* of the machine that this state describes; "": unknown */
 	bool is_clone;                       /* the state of another machine was found here, and discarded */
 	const char *first_boot_id;           /* during which the cluster first answered; "": it never has, or unknown */
+	bool has_plan;                       /* as gate.exists in struct cluster_facts, at the last listing */
 	/* As of the last local listing: */
 	const char *boot_id;
 	uint64_t boot_until_ms; /* by the steady clock: no later change is a part of that boot */

@@ -44,7 +44,7 @@ bool verify_is_baking(const struct policy *policy)
 	const struct verification *verification = &policy->state->verification;
 	enum verify_phase phase = verification->phase;
 	if (phase == VERIFY_IDLE)
-		return policy->synced->is_staged && names_have(policy->names, name_is_tested);
+		return policy->state->has_plan && names_have(policy->names, name_is_tested);
 	return (phase == VERIFY_REPEATING || phase == VERIFY_FAILING) && !verification->was_failing &&
 	       !verification->is_broken;
 }
@@ -98,6 +98,7 @@ static void verify_move(const struct policy *policy, enum verify_phase phase)
 	if (verification->phase != VERIFY_IDLE && verification->phase != VERIFY_BASELINE)
 		verification->reboots = 0;
 	verification->phase = phase;
+	verification->covers_files |= phase == VERIFY_TESTING || phase == VERIFY_REPEATING;
 	if (phase == VERIFY_IDLE || phase == VERIFY_BASELINE)
 		verification->failure = verification->output = NULL;
 }
@@ -507,13 +508,17 @@ void verify_begin_change(const struct policy *policy, enum side from, struct cau
 bool verify_end_steps(const struct policy *policy)
 {
 	bool is_due = false, is_experiment = generated_needs_reload(policy->names, policy->now_ns);
+	policy->state->verification.covers_files &= !policy->is_adding; /* the test may be a new one */
 	FOR_EACH_NAME(name, policy->names) {
 		struct saved *saved = &name->saved;
 		saved->has_passed =
 		    saved->has_passed && !name_is_done(name) && !version_equal(&saved->passed, &name->base);
 		saved->has_failed &= !name_is_base(name, SIDE_LOCAL);
-		if (name_is_done(name) && verify_is_exempt(policy, name))
+		if (name_is_done(name) && verify_is_exempt(policy, name)) {
 			memset(&saved->tested, 0, sizeof saved->tested);
+			policy->state->verification.covers_files &=
+			    name_controls_access(name) || name->decision.leads_to_access;
+		}
 		if (verify_has_rejected(policy) && generated_is_likely(name))
 			continue;
 		is_due |= verify_is_edit(policy, name) && !verify_is_stuck(name) &&
@@ -528,8 +533,9 @@ static bool verify_shows_rejection(const struct name *name)
 	       (name->saved.kept.text != NULL && name->saved.kept.is_reverted);
 }
 
-/* During a stage, the record of the last change is kept, so that a repeated test can still revert it. A first sync has
- * no such record, but it must not pass a stage without a test. If that test fails, the change is not to blame.
+/* During a stage, the record of the last change is kept, so that a repeated test can still revert it. A first sync or a
+ * pull has no such record, but the machine is not done without a test. If that test fails, the change is not to blame.
+ * Only the service runs tests, so a command leaves this one to it.
  *
  * A machine that is waiting for its stage runs its test too, so that the coordinator can choose healthy machines. */
 void verify_settle(const struct policy *policy, bool is_asked, bool has_result)
@@ -537,7 +543,8 @@ void verify_settle(const struct policy *policy, bool is_asked, bool has_result)
 	struct verification *verification = &policy->state->verification;
 	struct names *names = policy->names;
 	bool is_in_stage = policy->has_listed_cluster && policy->cluster->gate.repeats_test;
-	bool is_untested = names_have(names, name_is_done) && !names_have(names, name_is_tested);
+	bool is_due = !verification->covers_files && policy->is_watched;
+	bool is_untested = (is_due || names_have(names, name_is_done)) && !names_have(names, name_is_tested);
 	bool is_withdrawn = verify_has_rejected(policy) && !names_have(names, verify_shows_rejection);
 	if (is_withdrawn && verification->phase == VERIFY_REJECTED) {
 		verify_forget_change(names);
@@ -549,10 +556,10 @@ void verify_settle(const struct policy *policy, bool is_asked, bool has_result)
 	bool is_waiting = names_have(names, name_awaits_stage);
 	if (verification->phase == VERIFY_IDLE && !is_in_stage)
 		verify_forget_change(names);
-	if (verification->phase == VERIFY_IDLE && !has_result &&
-	    (is_in_stage ? is_asked || is_untested : is_asked && is_waiting)) {
-		verification->precedes_change = is_waiting;
-		verification->was_failing = is_untested || is_waiting;
+	is_due |= !has_result && (is_in_stage ? is_asked || is_untested : is_asked && is_waiting);
+	if (verification->phase == VERIFY_IDLE && is_due) {
+		verification->precedes_change = is_waiting || !is_in_stage;
+		verification->was_failing = is_untested || verification->precedes_change;
 		verification->retries = verification->had_contact = false;
 		verify_move(policy, VERIFY_REPEATING);
 	}

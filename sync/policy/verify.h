@@ -14,7 +14,7 @@
  *
  *  1. One change is verified at a time. Other changes to the path wait.
  *  2. Access files, and those of a push or a pull, never wait and are never reverted. A first sync is not reverted
- *     either, but it waits for its stage.
+ *     either, but it waits for its stage. Except for access files, the test runs afterwards, and a failure is reported.
  *  3. A local edit is published only in the version that has passed, and is saved in SYNCED_KEPT if it is reverted.
  *     One that is put back is held. Only a machine that was a standby before the edit publishes it untested.
  *  4. Reverting needs only the local disk, even if that is full (sync/round/revert.h).

@@ -167,7 +167,7 @@ void commands_judge_standby(struct round *round)
 	    !names_have(&round->state.names, commands_has_failed_edit))
 		verification->is_broken = !commands_find_stopped(round);
 	bool may_be_standby = has_failed_reload ? verification->was_failing
-	                                        : round->synced->is_staged || verification->phase == VERIFY_FAILING;
+	                                        : round->state.has_plan || verification->phase == VERIFY_FAILING;
 	verification->is_standby =
 	    may_be_standby && verify_may_be_standby(&round->state) && commands_find_stopped(round);
 }

@@ -214,5 +214,6 @@ enum err listing_cluster(struct round *round, struct problem *ret_problem)
 	state->seen_revision = round->cluster->seen_revision;
 	state->seen_time_ns = round->cluster->seen_time_ns;
 	state->sent_revision = 0;
+	state->has_plan = round->cluster->facts.gate.exists;
 	return ERR_OK;
 }

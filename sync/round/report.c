@@ -31,7 +31,7 @@ void report_note(struct report *report, size_t place, const struct synced *synce
 	path->except = (char **)synced->except;
 	path->n_except = synced->except_count;
 	path->is_paused = synced->is_paused;
-	path->is_staged = synced->is_staged;
+	path->is_staged = synced_is_staged(synced);
 	path->facts = template_facts_encode(template_facts_read(&report->arenas[place]), &report->arenas[place]);
 }
 
@@ -66,6 +66,14 @@ static uint64_t report_last_change(const struct name *name)
 	return revision != 0 && S_ISREG(name->at[SIDE_CLUSTER].mode) ? revision : UINT64_MAX;
 }
 
+/* Such a file keeps no change of the cluster from this machine. But an access file may undo an earlier revocation. */
+static bool report_is_from_package(const struct name *name)
+{
+	enum cause_code cause = name->decision.cause.code;
+	return (cause == CAUSE_DPKG || cause == CAUSE_RPM) && name_is_base(name, SIDE_CLUSTER) &&
+	       !name_controls_access(name);
+}
+
 static void report_add_holds(Etcfs__Control__Followed *path, const struct round *round, struct arena *arena)
 {
 	const struct names *names = &round->state.names;
@@ -76,6 +84,7 @@ static void report_add_holds(Etcfs__Control__Followed *path, const struct round 
 		if (!name_is_held(name))
 			continue;
 		path->held++;
+		path->package_holds += report_is_from_package(name);
 		if (path->n_files == REPORT_FILES_MAX || strlen(name->text) > REPORT_TEXT_BYTES_MAX) {
 			unlisted = MAX(unlisted, report_last_change(name));
 			continue;
@@ -87,7 +96,8 @@ static void report_add_holds(Etcfs__Control__Followed *path, const struct round 
 		    .key = proto_data(bytes_of_string(name_path(name, round->synced->key, arena))),
 		    .reason = report_text(name->decision.cause.text, arena),
 		    .cause = (char *)cause_rows[name->decision.cause.code].code,
-		    .awaits_upgrades = upgrade_is_routine(names, name)};
+		    .awaits_upgrades = upgrade_is_routine(names, name),
+		    .is_from_package = report_is_from_package(name)};
 	}
 	path->unlisted_revision = unlisted <= INT64_MAX ? unlisted : 0;
 }
@@ -164,7 +174,7 @@ static bool report_is_unrelated(const struct round *round)
 static struct cause report_excuse(const struct round *round, struct arena *arena)
 {
 	const struct state *state = &round->state;
-	uint64_t patience_ms = round->synced->is_staged ? REPORT_STAGED_PATIENCE_MS : REPORT_PATIENCE_MS;
+	uint64_t patience_ms = state->has_plan ? REPORT_STAGED_PATIENCE_MS : REPORT_PATIENCE_MS;
 	const struct name *unapplied = NULL;
 	FOR_EACH_NAME(name, &state->names) {
 		if (!cause_is(name->decision.cause, CLASS_CHECK))

@@ -170,7 +170,7 @@ static void revert_plan_spares(const struct round *round, struct reserve *reserv
 	revert_plan_files(&reserve->for_state, REVERT_STATE_SPARES, state_size + 2 * (uint64_t)REVERT_FILE_BYTES);
 	reserve->for_files.directory_count = REVERT_ACCESS_SPARES;
 	revert_plan_files(&reserve->for_files, REVERT_ACCESS_SPARES, revert_spare_size(access_size));
-	if (round->synced->is_staged)
+	if (round->state.has_plan)
 		revert_plan_files(&reserve->for_files, REVERT_ABORT_SPARES, revert_spare_size(largest_size));
 	FOR_EACH_NAME(name, names)
 		if (name_is_tested(name) && S_ISREG(name->saved.tested.old.mode))
@@ -182,7 +182,7 @@ static void revert_plan_spares(const struct round *round, struct reserve *reserv
 static bool revert_is_needed_apart(const struct round *round)
 {
 	const struct synced *synced = round->synced;
-	return round->source.location.is_apart && (synced->tests.count != 0 || synced->is_staged ||
+	return round->source.location.is_apart && (synced->tests.count != 0 || round->state.has_plan ||
 	                                           access_largest_size(synced, &round->state.names, 0) != 0);
 }
 
@@ -194,9 +194,10 @@ struct reserve revert_reserve(const struct round *round)
 	                          .bytes = REVERT_RESERVE_BYTES + 2 * state->dormant.size +
 	                                   REVERT_NAME_BYTES * state->names.count,
 	                          .files = REVERT_RESERVE_FILES,
+	                          .keeps_headroom = state->has_plan,
 	                          .is_needed_apart = revert_is_needed_apart(round)};
 	FOR_EACH_NAME(name, &state->names) {
-		if (round->synced->is_staged) /* a path with a test also keeps a copy of each file */
+		if (state->has_plan) /* a path with a test also keeps a copy of each file */
 			reserve.headroom =
 			    MIN(reserve.headroom + name->facts.size * (round->synced->tests.count != 0 ? 2 : 1),
 			        RESERVE_HEADROOM_MAX);

@@ -114,7 +114,7 @@ static void round_make_room(struct round *round)
 	bool revokes = names_have(names, round_may_revoke), goes_back = names_have(names, round_goes_back);
 	if (revokes || goes_back)
 		revert_make_room(round);
-	if (!revokes && !(goes_back && round->synced->is_staged))
+	if (!revokes && !(goes_back && round->state.has_plan))
 		round->source.spares = NULL;
 	if (!revokes || !round->uses_reserve || round->source.kind->is_one_table)
 		return;

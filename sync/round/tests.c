@@ -72,7 +72,9 @@ static void tests_log(const struct round *round, enum verify_phase before)
 {
 	const char *path = round->synced->path;
 	enum verify_phase phase = round->state.verification.phase;
-	if (phase == VERIFY_IDLE && (before == VERIFY_TESTING || before == VERIFY_REPEATING))
+	bool is_change =
+	    before == VERIFY_TESTING || (before == VERIFY_REPEATING && !round->state.verification.precedes_change);
+	if (phase == VERIFY_IDLE && is_change)
 		log_info("sync_tested", "path=%s", path);
 	else if (phase == VERIFY_IDLE && (before == VERIFY_FAILING || before == VERIFY_REJECTED))
 		log_info("sync_recovered", "path=%s", path);

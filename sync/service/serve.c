@@ -111,7 +111,7 @@ static void serve_note_change(struct serve *serve, size_t place, const Etcfs__Co
 	struct bytes top = bytes_of_string(synced->key);
 	for (size_t at = 0; at < change->n_events; at++) {
 		struct bytes key = proto_bytes(change->events[at]->record->key);
-		changes->is_all |= synced->is_staged && bytes_equal(key, bytes_of_string(control_plan_key(top, arena)));
+		changes->is_all |= bytes_equal(key, bytes_of_string(control_plan_key(top, arena)));
 		if (!scope_holds(top, key))
 			continue;
 		serve->children[place].revision = change->revision;
@@ -171,13 +171,11 @@ static void serve_begin_watch(struct serve *serve)
 	Etcfs__Control__WatchRequest request = ETCFS__CONTROL__WATCH_REQUEST__INIT;
 	request.path = proto_data(BYTES_LITERAL("/"));
 	request.within = arena_zero(arena, serve->list.count + 1, sizeof *request.within);
-	bool has_stages = false;
 	for (size_t at = 0; at < serve->list.count; at++) {
 		if (serve->list.all[at].mistake == NULL)
 			request.within[request.n_within++] = proto_data(bytes_of_string(serve->list.all[at].key));
-		has_stages |= serve->list.all[at].is_staged;
 	}
-	if (has_stages)
+	if (request.n_within != 0)
 		request.within[request.n_within++] = proto_data(BYTES_LITERAL(CONTROL_PLANS));
 	if (request.n_within == 0) /* with nothing to sync, the watch only shows when the node restarts */
 		request.path = proto_data(BYTES_LITERAL("/.etcfs"));

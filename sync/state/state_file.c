@@ -127,6 +127,7 @@ int64_t state_full_disk_ns(const struct synced *synced)
 	PLAIN(verification.must_pass, must_pass)                                                                       \
 	PLAIN(verification.reboots, reboots)                                                                           \
 	PLAIN(verification.may_be_fatal, may_be_fatal)                                                                 \
+	PLAIN(verification.covers_files, covers_files)                                                                 \
 	PLAIN(verification.had_room, had_room)                                                                         \
 	PLAIN(verification.has_lost_contact, has_lost_contact)
 
@@ -148,6 +149,7 @@ int64_t state_full_disk_ns(const struct synced *synced)
 	PLAIN(packages.of[MANAGER_RPM], rpm_stamp)                                                                     \
 	PLAIN(location.filesystem, location_filesystem)                                                                \
 	PLAIN(location.is_exposed, location_is_exposed)                                                                \
+	PLAIN(has_plan, has_plan)                                                                                      \
 	PLAIN(outage.since_ns, outage_since_ns)                                                                        \
 	PLAIN(outage.live_ms, outage_live_ms)                                                                          \
 	PLAIN(outage.revision, outage_revision)                                                                        \

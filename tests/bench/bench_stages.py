@@ -39,7 +39,7 @@ def stages(options):
         machines = [Machine(cluster.folder / f"m{number}", cluster.add_observer("web"), number)
                     for number in range(OBSERVERS // options.divisor)]
         for machine in machines:
-            machine.sync("add --yes /etc/app --staged")
+            machine.sync("add --yes /etc/app")
             stack.callback(machine.serve().kill)
         cluster[1].etcfs("rollout", "--wait", "/app")
         plain = statistics.median(_change_seconds(cluster, machines, f"plain {n}") for n in range(options.rounds))

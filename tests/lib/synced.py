@@ -218,4 +218,6 @@ class Site(SteadyCluster):
                 machine.serve()
             for machine in machines:
                 until(lambda: "sync_serves" in machine.log.read_text(), ARRIVAL_SECONDS, "it serves")
+                if "--test" in options:  # the first run of the test must not race with the case
+                    machine.settle(path)
             yield machines

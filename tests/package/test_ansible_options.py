@@ -27,11 +27,11 @@ def no_value_swallows_or_changes_another(site):
     with site.machines(1) as (a,):
         a.sh(FILES)
         a.serve()
-        _play(a, [{"path": "/etc/app/", "test": True, "except": ["*.key", "$HOME"], "as": "/web/", "staged": True,
+        _play(a, [{"path": "/etc/app/", "test": True, "except": ["*.key", "$HOME"], "as": "/web/", "staged": False,
                    "receive_only": False, "check": "test -s /etc/app/conf # it's there\n"}])
         expect(list(tree(site[1] / "web")) == ["conf"], f"the cluster has {list(tree(site[1] / 'web'))}")
         expect(a.sync("export").endswith("as = /web\nexcept = *.key\nexcept = $HOME\n"
-                                         "check = test -s /etc/app/conf # it's there\ntest = true\nstaged = true\n"),
+                                         "check = test -s /etc/app/conf # it's there\ntest = true\nstaged = false\n"),
                a.sync("export"))
 
 

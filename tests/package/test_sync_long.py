@@ -482,7 +482,7 @@ def a_purge_of_etcfs_leaves_the_files_and_the_old_ones(site):
 def every_block_was_run(_):
     expect_all_run([PAGE, ACCESS], {
         **dict.fromkeys(("etcfs sync export", "mkdir -p /etc/systemd"), "test_sync_boot_long.py"),
-        "etcfs sync add /etc/nginx --check 'nginx -t' --staged": "test_sync_revert_long.py"})
+        "etcfs sync add /etc/nginx --check 'nginx -t'": "test_sync_revert_long.py"})
 
 
 ADDED, ACCOUNTS, RECIPE = (the_first_machine_sends_and_the_others_ask, a_new_user_logs_in_at_all_and_has_sudo,

@@ -239,7 +239,7 @@ def the_plan_in_a_backup_stays_in_force(_):
     def texts():
         return [machine.text("app/main") for machine in machines]
 
-    options = "/etc/app --staged --check '! grep -r bad /etc/app'"
+    options = "/etc/app --check '! grep -r bad /etc/app'"
     with _site("mkdir app; printf 0 >app/main", [options], observers=2) as (cluster, machines):
         cluster[1].etcfs("rollout", "plan", "/app", "--stages", "1,ask,all", "--bake", "0")
         save(cluster[1] / "app/main", "1")

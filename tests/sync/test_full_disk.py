@@ -134,7 +134,7 @@ def a_full_disk_lets_revocations_and_earlier_versions_through(site):
 
 def an_abort_restores_large_files_on_a_full_disk(site):
     for is_edit, options in ((False, ""), (True, ""), (True, "--test true")):
-        with _with_small_disks(site, "mkdir app; seq 30000 >app/main; seq 30001 >app/more", f"--staged {options}") as a:
+        with _with_small_disks(site, "mkdir app; seq 30000 >app/main; seq 30001 >app/more", f"{options}") as a:
             before = a.text("app/main"), a.text("app/more")
             a.sh("etcfs rollout plan /app --stages 1,ask,all --bake 0")
             for name in ("app/main", "app/more"):

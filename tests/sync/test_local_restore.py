@@ -108,7 +108,7 @@ def the_approval_timeout_spares_only_the_work_of_an_outage(site):
     def plan():
         return json.loads(site[1].etcfs("rollout", "plan", "--json"))["plans"][0]
 
-    with site.syncing(2, APP, f"{OPTIONS} --staged") as (a, b):
+    with site.syncing(2, APP, f"{OPTIONS}") as (a, b):
         b.settle()
         a.settle().sh("etcfs rollout plan /app --stages 1,ask,all --bake 0 --approval-timeout 1s")
         with site.outage():

@@ -15,7 +15,7 @@ from lib.synced import ARRIVAL_SECONDS, Machine, Site
 from sync.notifiers import Notifiers
 
 APP = "mkdir app; echo good >app/main"
-STAGED = "--staged --reload '! grep -r bad /etc/app'"
+STAGED = "--reload '! grep -r bad /etc/app'"
 # The first notifier that tries to send is killed, and leaves a file to say so.
 DIES = "if mv ../fatal killed 2>/dev/null; then kill -KILL $PPID; exit; fi"
 

@@ -51,7 +51,7 @@ def a_pull_gives_roots_file_back_to_root(site):
 
 
 def a_reverted_rollout_gives_roots_file_back_to_root(site):
-    with site.syncing(3, SERVICE, "--staged") as (a, b, _):
+    with site.syncing(3, SERVICE) as (a, b, _):
         _add_secret(site, a)
         site[1].etcfs("rollout", "--wait", "/app")
         site[1].etcfs("rollout", "plan", "/app", "--stages", "1, Ask, ALL", "--bake", "0")

@@ -14,7 +14,7 @@ from sync.test_stages import _plan, _rollout, _Site, _syncing, _texts, _wait_sta
 
 
 def a_hold_on_another_file_neither_releases_nor_blocks_a_change(cluster):
-    with _syncing(cluster, cluster.nodes, "--stages 1,ask,all", options="--staged --receive-only") as machines:
+    with _syncing(cluster, cluster.nodes, "--stages 1,ask,all", options="--receive-only") as machines:
         for machine in machines:
             save(machine / "app/local", "held")
             machine.wait_cause("/etc/app/local", "receive-only")
@@ -31,7 +31,7 @@ def many_holds_block_only_a_change_of_a_held_file(cluster):
     (cluster[1] / "app").mkdir()
     save(cluster[1] / "app/z", "0")
     with _syncing(cluster, cluster.nodes[:2], "--stages 1,all --stage-timeout 12s",
-                  options="--staged --receive-only") as machines:
+                  options="--receive-only") as machines:
         for machine in machines:
             machine.sh("for name in $(seq 11) z; do echo held >app/$name; done")
             machine.wait_cause("/etc/app/z", "receive-only")
@@ -47,7 +47,7 @@ def many_holds_block_only_a_change_of_a_held_file(cluster):
 
 def failing_machines_get_only_the_places_of_the_first_stage(cluster):
     with _syncing(cluster, cluster.nodes, "--stages 1,2,all --stage-timeout 12s",
-                  options="--staged --test 'test ! -e $ROOT/down || grep repair /etc/app/main'") as machines:
+                  options="--test 'test ! -e $ROOT/down || grep repair /etc/app/main'") as machines:
         for machine in machines:
             (machine.root / "down").touch()
         save(cluster[1] / "app/main", "1")
@@ -62,7 +62,7 @@ def failing_machines_get_only_the_places_of_the_first_stage(cluster):
 def the_next_attempt_goes_to_the_machine_that_the_last_one_broke(cluster):
     reload = "'! grep fatal /etc/app/main || touch $ROOT/dead'"
     with _syncing(cluster, cluster.nodes[:2], "--stages 1,all",
-                  options=f"--staged --reload {reload} --test 'test ! -e $ROOT/dead'") as (broken, healthy):
+                  options=f"--reload {reload} --test 'test ! -e $ROOT/dead'") as (broken, healthy):
         save(cluster[1] / "app/main", "fatal")
         _wait_state(cluster, "reverted")
         save(cluster[1] / "app/main", "also fatal")
@@ -72,7 +72,7 @@ def the_next_attempt_goes_to_the_machine_that_the_last_one_broke(cluster):
 
 def a_machine_that_has_recovered_does_not_stop_later_changes(cluster):
     with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all",
-                  options="--staged --test 'test ! -e $ROOT/down'") as machines:
+                  options="--test 'test ! -e $ROOT/down'") as machines:
         save(cluster[1] / "app/main", "1")
         _wait_state(cluster, "approval")
         _rollout(cluster, "abort /app")
@@ -153,7 +153,7 @@ def a_job_that_keeps_restarting_a_rollout_does_not_prevent_its_revert(cluster):
 
 def a_stopped_change_is_reverted_if_nobody_approves_it(cluster):
     with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all --stage-timeout 12s --approval-timeout 3s",
-                  options="--staged --test 'test ! -e $ROOT/down' --test-timeout 1s") as machines:
+                  options="--test 'test ! -e $ROOT/down' --test-timeout 1s") as machines:
         for machine in machines:
             (machine.root / "down").touch()
         save(cluster[1] / "app/main", "lockout")
@@ -164,7 +164,7 @@ def a_stopped_change_is_reverted_if_nobody_approves_it(cluster):
 
 
 def an_approval_does_not_release_a_change_that_has_broken_since(cluster):
-    test = "--staged --test '! grep -q 1 /etc/app/main || test ! -e $ROOT/leaked'"
+    test = "--test '! grep -q 1 /etc/app/main || test ! -e $ROOT/leaked'"
     with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all", options=test) as (first, other):
         save(cluster[1] / "app/main", "1")
         _wait_state(cluster, "approval")

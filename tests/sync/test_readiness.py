@@ -91,7 +91,7 @@ def a_slow_service_gets_the_test_timeout(site):
 def a_flaky_test_does_not_revert_a_good_change(site):
     """The first run is the baseline. Each third one fails for a while, and so do the first two after the bake time."""
     flaky = "! test -e $ROOT/runs || { echo >>$ROOT/runs; ! wc -l <$ROOT/runs | grep -xE \"4|7|10|14|15\"; }"
-    with site.syncing(1, APP, f"--test '{flaky}' --staged") as (a,):
+    with site.syncing(1, APP, f"--test '{flaky}'") as (a,):
         a.settle().sh("touch $ROOT/runs; etcfs rollout plan /app --stages 1,all --bake 1s")
         save(site[1] / "app/main", "better\n")
         a.sh("etcfs rollout --wait /app; test $(wc -l <$ROOT/runs) -gt 15; grep better app/main")
@@ -109,7 +109,7 @@ def a_test_that_has_timed_out_before_gets_more_runs(site):
 
 
 def a_booting_machine_gets_time(site):
-    with site.syncing(1, APP, f"{OPTIONS} --test-timeout 1s --staged") as (a,):
+    with site.syncing(1, APP, f"{OPTIONS} --test-timeout 1s") as (a,):
         a.settle().sh("etcfs rollout plan /app --stages 1,all --bake 1h")
         save(site[1] / "app/main", "better\n")
         _wait_logged(a, "sync_tested")
@@ -125,7 +125,7 @@ def a_booting_machine_gets_time(site):
 
 def a_reload_that_was_already_failing_reverts_nothing(site):
     reload = "! grep fatal /etc/app/main || touch $ROOT/down; grep repair /etc/app/main || test ! -e $ROOT/down"
-    with site.syncing(1, APP, f"--reload '{reload}' --staged") as (a,):
+    with site.syncing(1, APP, f"--reload '{reload}'") as (a,):
         a.settle().sh("etcfs rollout plan /app --stages 1,all --bake 0 --stage-timeout 5s")
         for _ in range(2):
             (a.root / "down").unlink(missing_ok=True)
@@ -142,8 +142,8 @@ def a_reload_that_was_already_failing_reverts_nothing(site):
 
 
 def a_check_waits_for_the_change_of_another_path(site):
-    with site.syncing(1, "mkdir certs; touch certs/good", "--staged --test 'sleep 2'", path="/etc/certs") as (a,):
-        a.sh(f"{APP}; etcfs sync add /etc/app --staged --check 'test -e /etc/certs/$(cat /etc/app/main)'")
+    with site.syncing(1, "mkdir certs; touch certs/good", "--test 'sleep 2'", path="/etc/certs") as (a,):
+        a.sh(f"{APP}; etcfs sync add /etc/app --check 'test -e /etc/certs/$(cat /etc/app/main)'")
         a.settle().sh("etcfs rollout plan /certs --stages ask,all --bake 0; etcfs rollout plan /app --stages 1,all "
                       "--bake 0")
         save(site[1] / "certs/new", "")
@@ -213,7 +213,7 @@ def a_standby_without_a_unit_can_be_declared(site):
 
 def a_failover_that_a_change_causes_does_not_excuse_it(site):
     for test in ("", f"--test '{RUNNING}' --test-timeout 1s"):
-        with site.syncing(1, APP, f"{DECLARED} --staged {test}") as (a,):
+        with site.syncing(1, APP, f"{DECLARED} {test}") as (a,):
             a.settle().sh("etcfs rollout plan /app --stages 1,all --bake 0")
             save(site[1] / "app/main", "deadly\n")
             _wait_plan(site, "/app", "reverted")
@@ -239,7 +239,7 @@ def a_service_that_a_change_has_stopped_is_no_standby(site):
 
 def a_unit_that_exits_at_its_reload_is_started_after_the_revert(site):
     with _with_unit(site) as a:
-        a.sync("add /etc/app --reload app --staged")
+        a.sync("add /etc/app --reload app")
         _wait_logged(a, "sync_serves", 2)
         a.settle().sh("etcfs rollout plan /app --stages 1,all --bake 0")
         save(site[1] / "app/main", "deadly\n")
@@ -281,7 +281,7 @@ def a_failover_that_an_edit_causes_does_not_excuse_the_next_one(site):
 
 
 def a_failover_during_the_bake_time_leaves_a_standby(site):
-    with _with_unit(site, "--test-timeout 1s --staged") as a:
+    with _with_unit(site, "--test-timeout 1s") as a:
         a.sh("etcfs rollout plan /app --stages 1,all --bake 1h")
         save(site[1] / "app/main", "better\n")
         a.wait_for("app/main", "better\n")
@@ -296,7 +296,7 @@ def a_failover_during_the_bake_time_leaves_a_standby(site):
 
 
 def a_stopped_service_passes_no_stage_and_delays_no_revocation(site):
-    with _with_unit(site, "--test-timeout 1s --staged") as a:
+    with _with_unit(site, "--test-timeout 1s") as a:
         a.sh("echo key >app/authorized_keys; etcfs sync add --users; etcfs rollout --wait; touch $ROOT/down")
         _set_unit(a, ActiveState="inactive")
         save(site[1] / "app/main", "better\n")
@@ -326,7 +326,7 @@ def the_warning_about_a_revert_waits_for_its_author(site):
 
 
 def pull_warns_about_an_unreleased_change(site):
-    with site.syncing(1, APP, "--staged") as (a,):
+    with site.syncing(1, APP) as (a,):
         a.settle().sh("etcfs rollout plan /app --stages ask,all --bake 0; echo edit >app/main")
         _wait_plan(site, "/app", "approval")
         expect("warning" not in a.sync("pull /etc/app"), "there is nothing to install")

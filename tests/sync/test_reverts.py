@@ -191,7 +191,7 @@ def a_file_that_only_looks_like_a_key_file_is_staged(cluster):
 
 
 def a_service_account_cannot_skip_the_stages_with_a_key_file(cluster):
-    """The machine where it is created has not opted in, and syncs only a part of the plan's path."""
+    """The machine where it is created syncs only a part of the plan's path."""
     with _syncing(cluster, cluster.nodes[:1], "--stages 1,all") as (a,):
         a.sh("mkdir app/sites; chmod 775 app/sites; etcfs rollout --wait /app; etcfs sync remove /etc/app; "
              "etcfs sync add /etc/app/sites")
@@ -212,7 +212,7 @@ def a_service_account_cannot_skip_the_stages_with_a_key_file(cluster):
 def the_plan_does_not_contain_a_machines_command(cluster):
     command = "! grep -q 'bad' /etc/app/main # secret"
     for option in ("check", "test"):
-        with _syncing(cluster, cluster.nodes[:1], "--stages 1,all", options=f'--staged --{option} "{command}"'):
+        with _syncing(cluster, cluster.nodes[:1], "--stages 1,all", options=f'--{option} "{command}"'):
             save(cluster[1] / "app/main", "bad")
             _wait_state(cluster, "reverted")
             stored = load(cluster[1] / "etcfs-rollouts/app") + cluster[1].etcfs("log", "--json", "--limit", "9")

@@ -17,7 +17,7 @@ from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Machine
 from mount.commands.terminal import typed
 
-OPTIONS = "--staged --check '! grep -rs bad /etc/app /etc/ssh'"
+OPTIONS = "--check '! grep -rs bad /etc/app /etc/ssh'"
 
 
 class _Site(ObservedCluster):
@@ -72,7 +72,7 @@ def _syncing(cluster, nodes, plan, name="app", options=OPTIONS, top="/etc"):
             machine.serve()
             until(lambda machine=machine: "sync_serves" in machine.log.read_text(), ARRIVAL_SECONDS, "it serves")
         until(lambda: f"\n{len(nodes)} machine" in _rollout(cluster, f"plan /{name} --bake 0 {plan}"), ARRIVAL_SECONDS,
-              "all machines have opted in")
+              "all machines have reported")
         yield machines
     finally:
         cluster.start()
@@ -85,7 +85,7 @@ def _syncing(cluster, nodes, plan, name="app", options=OPTIONS, top="/etc"):
 
 
 def a_path_outside_etc_is_staged_but_its_ssh_keys_are_not(cluster):
-    with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all", options="--staged --as /app",
+    with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all", options="--as /app",
                   top="/var/lib") as machines:
         save(cluster[1] / "app/main", "1")
         _wait_state(cluster, "approval")
@@ -105,7 +105,7 @@ def a_path_outside_etc_is_staged_but_its_ssh_keys_are_not(cluster):
 
 
 def a_key_file_is_confirmed_beside_a_held_file_and_a_staged_one(cluster):
-    with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all", options="--staged --receive-only") as machines:
+    with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all", options="--receive-only") as machines:
         keys, wait = cluster[1] / "app/authorized_keys", "--wait --timeout 20s /app/authorized_keys"
         save(machines[1].etc / "app/local", "held")
         save(cluster[1] / "app/main", "1")
@@ -271,7 +271,7 @@ def only_a_correction_clears_a_revert(cluster):
 
 def a_power_failure_does_not_end_a_rollout(cluster):
     check = "! grep bad /etc/app/main || { echo >>$ROOT/runs; until test -e $ROOT/go; do sleep 0.2; done; false; }"
-    with _syncing(cluster, cluster.nodes[2:], "--stages 1,all", options=f"--staged --check '{check}'") as (machine,):
+    with _syncing(cluster, cluster.nodes[2:], "--stages 1,all", options=f"--check '{check}'") as (machine,):
         runs = machine.root / "runs"
         save(cluster[1] / "app/main", "bad")
         until(runs.exists, ARRIVAL_SECONDS, "the check runs")
@@ -286,7 +286,7 @@ def a_power_failure_does_not_end_a_rollout(cluster):
 
 
 def a_plan_works_for_a_nested_key(cluster):
-    with _syncing(cluster, cluster.nodes[:1], "--stages 1,all", "prod/50%/app", "--staged") as (machine,):
+    with _syncing(cluster, cluster.nodes[:1], "--stages 1,all", "prod/50%/app", "") as (machine,):
         save(cluster[1] / "prod/50%/app/main", "1")
         machine.wait_for("prod/50%/app/main", "1")
         expect(_wait_state(cluster, "idle")["path"] == "/prod/50%/app", "the plan is listed")
@@ -393,7 +393,7 @@ def a_new_leader_continues_and_silence_reverts(cluster):
 
 
 def a_failure_during_the_bake_time_reverts(cluster):
-    test = "--staged --test '! grep -q 1 /etc/app/main || test ! -e $ROOT/leaked'"
+    test = "--test '! grep -q 1 /etc/app/main || test ! -e $ROOT/leaked'"
     with _syncing(cluster, cluster.nodes[:2], "--stages 1,all --bake 1h", options=test) as machines:
         save(cluster[1] / "app/main", "1")
         until(lambda: "n1      sync   /app" in (said := _rollout(cluster, "--timeout 1s /app", None)) and
@@ -454,9 +454,12 @@ def only_sound_plans_of_root_count(cluster):
         os.chown(plan.parent, 1000, 1000)
         expect("other than root" in _rollout(cluster, "plan /app --stages all", status=1), "nor can it get a new plan")
         os.chown(plan.parent, 0, 0)
-        machine.sync("add --yes /etc/app")
-        until(lambda: "do not protect n1: it has not opted in" in _rollout(cluster, "plan /app --stages all"),
+        machine.sync("add --yes /etc/app --staged=false")
+        until(lambda: "do not protect n1: it has opted out" in _rollout(cluster, "plan /app --stages all"),
               ARRIVAL_SECONDS, "the plan names the machine")
+        _rollout(cluster, "plan /app --stages ask,all")
+        save(cluster[1] / "app/main", "unapproved")
+        machine.wait_for("app/main", "unapproved")
 
 
 def an_undo_of_everything_brings_back_a_deleted_plan_but_rewinds_none(cluster):

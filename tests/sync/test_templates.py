@@ -349,7 +349,7 @@ def checks_and_restore_see_the_rendered_file(site):
 
 
 def a_failed_test_reverts_a_staged_template(site):
-    with _sharing(site, 2, "--staged --test '! grep fatal /etc/app/conf'") as machines:
+    with _sharing(site, 2, "--test '! grep fatal /etc/app/conf'") as machines:
         a, b = machines
         a.sh("etcfs rollout --wait; etcfs rollout plan /app --stages 1,all --bake 0")
         b.sh("echo one >>app/conf; etcfs rollout --wait")

@@ -330,7 +330,7 @@ def a_version_that_the_reload_has_not_read_has_not_passed(site):
 
 
 def an_edit_is_tested_even_if_the_cluster_already_has_it(site):
-    with site.syncing(1, APP, f"{OPTIONS} --staged") as (a,):
+    with site.syncing(1, APP, f"{OPTIONS}") as (a,):
         a.settle().sh("etcfs rollout plan /app --stages ask,all --bake 0")
         save(site[1] / "app/main", "fatal\n")
         a.sh("echo fatal >app/main")
@@ -344,7 +344,7 @@ def an_edit_is_tested_even_if_the_cluster_already_has_it(site):
 
 
 def a_new_machine_waits_for_its_stage(site):
-    with site.syncing(1, APP, "--staged") as (a,):
+    with site.syncing(1, APP) as (a,):
         a.settle().sh("etcfs rollout plan /app --stages ask,all --bake 0")
         save(site[1] / "app/main", "new\n")
         until(lambda: '"approval"' in site[1].etcfs("rollout", "plan", "--json"), SECONDS, "it needs approval")
@@ -359,9 +359,27 @@ def a_new_machine_waits_for_its_stage(site):
         expect("released: /app/main, changed by root on n1" in said, f"promote names the change: {said}")
 
 
+def files_that_skip_the_revert_are_still_tested(site):
+    with site.syncing(1, APP, f"{OPTIONS} --test-timeout 1s") as (a,):
+        save(site[1] / "app/main", "bad\n")
+        _wait_failed(a, "the change was reverted")
+        a.sync("pull --yes /etc/app", status=None)
+        _wait_logged(a, "test-failing")
+        expect(a.text("app/main") == "bad\n" and "check_failed" in a.sh("etcfs rollout /app", 1), "a pull is kept")
+        a.kill()
+        a.sh("etcfs sync export >$ROOT/list; rm -r app etcfs-sync /var/lib/etcfs-sync; etcfs sync import $ROOT/list")
+        a.serve()
+        _wait_logged(a, "sync_serves", 2)
+        said = a.sh("etcfs rollout --wait /app", 1)
+        expect(a.text("app/main") == "bad\n" and "the machine has the files, but" in said, f"a first sync too: {said}")
+        until(lambda: "check_failed" in _findings(site[1]), SECONDS, "health warns")
+        save(site[1] / "app/main", "fixed\n")
+        expect("Members: 1 with the path installed, 0 only" in a.sh("etcfs rollout --wait /app"), "a fix passes")
+
+
 def the_test_is_repeated_after_the_bake_time(site):
     passes_three_times = "! grep leaky $ROOT/live || { echo >>$ROOT/runs; test $(wc -l <$ROOT/runs) -le 3; }"
-    with site.syncing(1, APP, f"{RELOAD} --test '{passes_three_times}' --staged") as (a,):
+    with site.syncing(1, APP, f"{RELOAD} --test '{passes_three_times}'") as (a,):
         a.settle().sh("etcfs rollout plan /app --stages 1,all --bake 1s")
         save(site[1] / "app/main", "leaky\n")
         said = a.sh("etcfs rollout --wait /app", status=1)
@@ -371,12 +389,12 @@ def the_test_is_repeated_after_the_bake_time(site):
 
 def add_says_when_a_test_would_protect_nothing(site):
     with site.machines(1) as (a,):
-        for option in ("--test true", "--staged"):
-            expect("never delayed or reverted" in a.sync(f"add --users {option}", status=2), option)
+        expect("never delayed or reverted" in a.sync("add --users --test true", status=2), "accounts are exempt")
         a.sh(f"{APP}; mkdir ssh/keys")
-        expect("have no effect" in a.sync("add /etc/ssh/keys --staged"), "access files are exempt")
+        expect("has no effect" in a.sync("add /etc/ssh/keys --test true --staged=false"), "access files are exempt")
         expect("cannot detect a bad change" in a.sync("add /etc/app --test true --test flase"), "a typo always fails")
-        expect("/etc/app --test true --test flase\n/etc/ssh/keys --staged\n" == a.sync("list"), "both are saved")
+        expect("/etc/app --test true --test flase\n/etc/ssh/keys --test true --staged=false\n" == a.sync("list"),
+               "both are saved")
 
 
 if __name__ == "__main__":

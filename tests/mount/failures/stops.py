@@ -74,11 +74,11 @@ class Busy(ObservedCluster):
         for number, node in enumerate((self[1], self[2], self.observers[1]), 1):
             self.machines.append(machine := Machine(self.folder / f"m{number}", node, number))
             machine.sh("mkdir app")
-            machine.sync("add --yes /etc/app/conf --staged")
+            machine.sync("add --yes /etc/app/conf")
             machine.sync("add --yes /etc/app/tested --test true")
             machine.serve()
         plan = "rollout plan /app/conf --stages 1,all --bake 1s".split()
-        until(lambda: "\n3 machine" in self[1].etcfs(*plan), ARRIVAL_SECONDS, "all machines have opted in")
+        until(lambda: "\n3 machine" in self[1].etcfs(*plan), ARRIVAL_SECONDS, "all machines have reported")
 
     @contextlib.contextmanager
     def syncing(self):

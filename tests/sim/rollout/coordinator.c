@@ -131,7 +131,7 @@ static struct stages_machine coordinator_judge(const struct machine *machine)
 	    .paths = paths, .n_paths = 1, .trouble = (char *)"", .has_gate = true};
 	followed.key = proto_data(bytes_of_string(world.setup.key));
 	followed.is_connected = machine->serves;
-	followed.is_staged = machine->synced.is_staged;
+	followed.is_staged = synced_is_staged(&machine->synced);
 	followed.is_paused = machine->synced.is_paused;
 	followed.has_answered = followed.question == coordinator.question;
 	return stages_judge(&change, machine->label, true,

@@ -136,7 +136,8 @@ void checker_see_sync(const struct process *process)
 		return;
 	seen->disk_changes = machine->disk.changes;
 	seen->has = change_number(promises_machine_text(machine));
-	if (!seen->has_had[seen->has] && !promises.changes[seen->has].is_approved && machine->synced.is_staged)
+	bool needs_place = synced_is_staged(&machine->synced) && process->intent != INTENT_PULL;
+	if (!seen->has_had[seen->has] && !promises.changes[seen->has].is_approved && needs_place)
 		promises_see_installation(machine, seen->has);
 	seen->has_had[seen->has] = true;
 }
@@ -152,7 +153,7 @@ void promises_advance(void)
 	for (EACH_MACHINE(machine)) {
 		struct change *change = &promises.changes[seens[machine - machines].runs];
 		if (change->kind == CHANGE_GOOD && change->works_since_ns == 0 && machine->is_up &&
-		    !machine->has_outage && machine->synced.is_staged)
+		    !machine->has_outage && synced_is_staged(&machine->synced))
 			change->works_since_ns = world.now_ns;
 	}
 }
@@ -245,7 +246,7 @@ static const char *machine_excuse_revert(const struct machine *machine, const st
 static bool promises_has_healthy_machine(const struct change *change)
 {
 	for (EACH_MACHINE(machine))
-		if (machine->synced.is_staged && !promises_has_own_edit(machine, change) &&
+		if (synced_is_staged(&machine->synced) && !promises_has_own_edit(machine, change) &&
 		    (troubles_since(machine, change->saved_ns - PROMISES_AFTERMATH_NS) & ~PROMISES_HARMLESS) == 0)
 			return true;
 	return false;

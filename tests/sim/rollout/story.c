@@ -132,7 +132,7 @@ static bool story_may_edit(const struct machine *machine, enum change_kind kind)
 	const unsigned hindrances = TROUBLE_PAUSED | TROUBLE_BOOTING | TROUBLE_FULL | TROUBLE_OFF | TROUBLE_CUT_OFF;
 	size_t others = 0;
 	for (EACH_MACHINE(other))
-		others += other != machine && other->synced.is_staged;
+		others += other != machine && synced_is_staged(&other->synced);
 	return (troubles_of(machine) & hindrances) == 0 && machine->command == NULL &&
 	       strcmp(promises_machine_text(machine), promises_cluster_text()) == 0 &&
 	       (kind != CHANGE_FAILS_LATER || others != 0);
@@ -241,7 +241,9 @@ static void story_repair(void)
 			    story_has_unwanted_edit(machine))
 				machine_run(machine, "pull", CHANGED_NAME);
 	}
-	story_wait(80 * SECONDS);
+	story_wait(5 * SECONDS);
+	story_heal(TROUBLES_ALL); /* the last pull may have replaced files with which the service could not start */
+	story_wait(75 * SECONDS);
 }
 
 static void story_end(void)

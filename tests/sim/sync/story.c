@@ -34,7 +34,8 @@ Etcfs__Control__Gate *story_gate(const struct machine *machine, int64_t revision
 	static Etcfs__Control__Gate closed = {.base = PROTO_BASE(etcfs__control__gate),
 	                                      .is_closed = true,
 	                                      .reason = (char *)"the change has not been released to this machine yet"};
-	return machine->awaits_stage ? &closed : NULL;
+	static Etcfs__Control__Gate open = ETCFS__CONTROL__GATE__INIT;
+	return !world.setup.is_staged ? NULL : machine->awaits_stage ? &closed : &open;
 }
 
 /* ---- setting up ---- */

@@ -255,8 +255,9 @@ static void a_new_value_is_refused_only_if_it_could_never_work(void **state)
 static void lists_are_read_as_people_write_them(void **state)
 {
 	static const char *const rows[][2] = {
-	    {"\ufeffpath = /etc/a/ # ours\r\nas = \"/b/\"\r\nstaged = 'yes' # c\r\non-conflict: hold # c\r\n",
-	     "path = /etc/a\nas = /b\nstaged = true\non-conflict = hold\n"},
+	    {"\ufeffpath = /etc/a/ # ours\r\nas = \"/b/\"\r\nstaged = 'no' # c\r\non-conflict: hold # c\r\n",
+	     "path = /etc/a\nas = /b\nstaged = false\non-conflict = hold\n"},
+	    {"path = /etc/a\nstaged = true\n", "path = /etc/a\n"},
 	    {"path = '--users'\ngroups = \"sudo,adm\" # c", "path = --users\ngroups = sudo,adm\n"},
 	    {"path = /etc/a\ncheck = \"a\" # b\nreload = a # b", "path = /etc/a\ncheck = \"a\" # b\nreload = a # b\n"},
 	    {"path = /etc/my app#1", "path = /etc/my app#1\n"},

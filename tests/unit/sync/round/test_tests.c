@@ -8,7 +8,7 @@
 
 enum { MINUTE_MS = 60 * 1000 };
 
-static const struct synced staged = {.path = "/etc/app", .key = "/app", .tests.count = 1, .is_staged = true};
+static const struct synced tested = {.path = "/etc/app", .key = "/app", .tests.count = 1};
 
 static uint64_t minutes_left(struct round *round)
 {
@@ -17,18 +17,19 @@ static uint64_t minutes_left(struct round *round)
 	return (round->state.ready_by_ms - clock_steady_ms() + MINUTE_MS / 2) / MINUTE_MS;
 }
 
-static void reboot(struct round *round, const struct synced *synced, struct verification verification)
+static void reboot(struct round *round, bool has_plan, struct verification verification)
 {
-	*round = (struct round){.synced = synced, .source.kind = source_kind_of(synced)};
+	*round = (struct round){.synced = &tested, .source.kind = source_kind_of(&tested)};
 	round->state = state_empty(&round->arena);
 	round->state.boot_id = "an earlier boot";
 	round->state.verification = verification;
+	round->state.has_plan = has_plan;
 }
 
-static uint64_t minutes_after_reboot(const struct synced *synced, struct verification verification, bool has_change)
+static uint64_t minutes_after_reboot(bool has_plan, struct verification verification, bool has_change)
 {
 	struct round round;
-	reboot(&round, synced, verification);
+	reboot(&round, has_plan, verification);
 	names_get(&round.state.names, "")->saved.tested.is_incoming = has_change;
 	uint64_t minutes = minutes_left(&round);
 	round_fini(&round);
@@ -37,25 +38,23 @@ static uint64_t minutes_after_reboot(const struct synced *synced, struct verific
 
 static void a_change_that_is_baking_outlasts_the_stage_timeout(void **state)
 {
-	assert_int_equal(minutes_after_reboot(&staged, (struct verification){.phase = VERIFY_IDLE}, true), 60);
-	assert_int_equal(minutes_after_reboot(&staged, (struct verification){.phase = VERIFY_REPEATING}, true), 60);
+	assert_int_equal(minutes_after_reboot(true, (struct verification){.phase = VERIFY_IDLE}, true), 60);
+	assert_int_equal(minutes_after_reboot(true, (struct verification){.phase = VERIFY_REPEATING}, true), 60);
 }
 
 static void any_other_service_has_a_minute(void **state)
 {
-	struct synced unstaged = staged;
-	unstaged.is_staged = false;
 	const struct verification failing = {.phase = VERIFY_FAILING, .was_failing = true};
-	assert_int_equal(minutes_after_reboot(&unstaged, (struct verification){.phase = VERIFY_IDLE}, true), 1);
-	assert_int_equal(minutes_after_reboot(&staged, (struct verification){.phase = VERIFY_IDLE}, false), 1);
-	assert_int_equal(minutes_after_reboot(&staged, (struct verification){.phase = VERIFY_TESTING}, true), 1);
-	assert_int_equal(minutes_after_reboot(&staged, failing, false), 1);
+	assert_int_equal(minutes_after_reboot(false, (struct verification){.phase = VERIFY_IDLE}, true), 1);
+	assert_int_equal(minutes_after_reboot(true, (struct verification){.phase = VERIFY_IDLE}, false), 1);
+	assert_int_equal(minutes_after_reboot(true, (struct verification){.phase = VERIFY_TESTING}, true), 1);
+	assert_int_equal(minutes_after_reboot(true, failing, false), 1);
 }
 
 static void the_next_change_ends_the_long_wait(void **state)
 {
 	struct round round;
-	reboot(&round, &staged, (struct verification){.phase = VERIFY_REPEATING});
+	reboot(&round, true, (struct verification){.phase = VERIFY_REPEATING});
 	assert_int_equal(minutes_left(&round), 60);
 	round.state.verification.phase = VERIFY_FAILING;
 	assert_int_equal(minutes_left(&round), 60);
