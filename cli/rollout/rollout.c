@@ -299,10 +299,22 @@ static void rollout_print_groups(const Etcfs__Control__RolloutObservers *tally, 
 	table_print(&table, stdout);
 }
 
+/* A machine that only stores the path is done too, so a forgotten `etcfs sync add` would otherwise go unnoticed. */
+static void rollout_print_use(const char *kind, const Etcfs__Control__RolloutUse *use, struct arena *arena)
+{
+	if (use == NULL)
+		return;
+	const char *watched = use->watched != 0 ? arena_format(arena, ", %u watching it", use->watched) : "";
+	fflush(stdout);
+	fprintf(stderr, "%s: %u with the path installed%s, %u only storing it\n", kind, use->installed, watched,
+	        use->only_stored);
+}
+
 static void rollout_print_tables(const struct rollout *rollout, struct arena *arena)
 {
 	const Etcfs__Control__RolloutObservers *tally = rollout->summary.observers;
 	rollout_print_table(&rollout->summary, "MEMBER", arena);
+	rollout_print_use("Members", rollout->summary.use, arena);
 	if (tally == NULL || tally->n_groups == 0)
 		return;
 	const Etcfs__Control__RolloutSummary each = {
@@ -312,6 +324,7 @@ static void rollout_print_tables(const struct rollout *rollout, struct arena *ar
 		rollout_print_table(&each, "OBSERVER", arena);
 	else
 		rollout_print_groups(tally, arena);
+	rollout_print_use("Observers", tally->use, arena);
 }
 
 static void rollout_explain_observers(const struct rollout *rollout, struct arena *arena)

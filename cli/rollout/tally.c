@@ -126,6 +126,7 @@ Etcfs__Control__RolloutObservers *tally_of(const Etcfs__Control__ObserversRespon
 	}
 	tally->rows = all.rows;
 	tally->n_rows = all.n_rows;
+	tally->use = all.use;
 	return tally;
 }
 

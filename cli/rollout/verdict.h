@@ -19,7 +19,8 @@ struct verdict_goal {
 	void *argument;
 };
 
-/* Adds a row for each follower of the path, or one for the machine. They borrow from the report. */
+/* Adds a row for each follower of the path, or one for the machine, and counts the machine in the summary's `use`. The
+ * rows borrow from the report. */
 void verdict_add(Etcfs__Control__RolloutSummary *summary, const Etcfs__Control__Machine *machine,
                  const struct verdict_goal *goal, struct arena *arena);
 

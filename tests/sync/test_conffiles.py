@@ -117,7 +117,7 @@ def an_upgrade_is_published_when_the_last_machine_has_it(cluster):
 
 
 def an_upgrade_waits_for_a_rollout_and_then_skips_the_stages(cluster):
-    with _syncing(cluster, cluster.nodes[:2], "--staged") as machines:
+    with _syncing(cluster, cluster.nodes[:2]) as machines:
         _rollout(cluster, PLAN)
         save(cluster[1] / "app/other", "new")
         until(lambda: _plan(cluster)["state"] == "approval", ARRIVAL_SECONDS, "the rollout asks")
@@ -134,7 +134,7 @@ def a_change_just_before_the_publication_does_not_become_good(cluster):
     """The check runs between the last look at the plan and the publication."""
     script, begun, saved = (cluster.folder / name for name in ("check", "begun", "saved"))
     script.write_text(f"grep -q 2 /etc/app/main || exit 0\ntouch {begun}\nuntil [ -e {saved} ]; do sleep 0.05; done\n")
-    with _syncing(cluster, cluster.nodes[:1], f"--staged --check 'sh {script}'") as machines:
+    with _syncing(cluster, cluster.nodes[:1], f"--check 'sh {script}'") as machines:
         _rollout(cluster, "plan /app --bake 0 --stages ask,all")
         _upgrade(machines, _package(cluster, 2, main="2"))
         until(begun.exists, ARRIVAL_SECONDS, "the upgrade is being checked")
@@ -166,6 +166,17 @@ def only_the_same_replacement_of_an_unmodified_file_is_published(cluster):
         held = {f"/etc/app/{name}": "changed-by-dpkg" for name in (*NAMES[1:], "added")}
         for machine in machines:
             until(lambda machine=machine: machine.causes() == held, ARRIVAL_SECONDS, "the other files stay held")
+
+
+def a_hold_fails_only_a_rollout_that_changes_its_file(cluster):
+    with _syncing(cluster, cluster.nodes[:2]) as (_, b):
+        _upgrade([b], _package(cluster, 2, "cd /etc/app; mkdir modules; touch $(seq 12)", main="2"))
+        save(cluster[1] / "app/other", "new")
+        said = _rollout(cluster, "--wait /app")
+        expect("n2: /etc/app: the machine has the change, but" in said and b.text("app/other") == "new", said)
+        expect("Members: 2 with the path installed, 1 only storing it" in said, said)
+        save(cluster[1] / "app/main", "ours")
+        expect("held" in cluster[1].etcfs("rollout", "--wait", "/app", status=1), "this change is not installed")
 
 
 def a_failed_installation_or_a_silent_member_keeps_the_hold(cluster):

@@ -41,11 +41,27 @@ static void an_observer_must_be_there_with_the_present_profile(void **state)
 	assert_false(succeeds(&list));
 }
 
+static void observers_that_only_store_the_path_are_counted(void **state)
+{
+	AUTO_ARENA struct arena arena = {0};
+	Etcfs__Control__MachineReport report = ETCFS__CONTROL__MACHINE_REPORT__INIT;
+	Etcfs__Control__Observer stores = ETCFS__CONTROL__OBSERVER__INIT, silent = stores;
+	report.revision = NOW;
+	stores.report = &report;
+	const Etcfs__Control__ObserversResponse list = {
+	    .observers = (Etcfs__Control__Observer *[]){&stores, &silent, &stores}, .n_observers = 3};
+	const Etcfs__Control__RolloutUse *use =
+	    tally_of(&list, &(struct verdict_goal){.revision = NOW, .newest = newest}, &arena)->use;
+	assert_int_equal(use->only_stored, 2);
+	assert_int_equal(use->installed + use->watched, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_list_that_may_lack_some_is_no_success),
 	    cmocka_unit_test(an_observer_must_be_there_with_the_present_profile),
+	    cmocka_unit_test(observers_that_only_store_the_path_are_counted),
 	};
 	return UNIT_RUN(tests);
 }

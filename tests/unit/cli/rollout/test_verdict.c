@@ -78,6 +78,21 @@ static void a_hold_of_another_file_counts_unless_all_holds_are_known(void **stat
 	assert_string_equal(judge(followed, "/app/dd"), "held");
 }
 
+static void a_hold_from_a_package_counts_only_if_the_cluster_has_changed_that_file(void **state)
+{
+	Etcfs__Control__Followed followed = answered(ETCFS__CONTROL__FOLLOWED_STATE__held, NOW);
+	Etcfs__Control__HeldFile file = {.key = proto_data(BYTES_LITERAL("/app/d")), .is_from_package = true};
+	followed.files = (Etcfs__Control__HeldFile *[]){&file};
+	followed.n_files = 1;
+	followed.held = followed.package_holds = 20;
+	assert_string_equal(judge(followed, "/app"), "done");
+	followed.held++;
+	assert_string_equal(judge(followed, "/app/other"), "held");
+	file.is_from_package = false;
+	assert_string_equal(judge(followed, "/app/other"), "done");
+	assert_string_equal(judge(followed, "/app"), "held");
+}
+
 static void a_store_must_have_applied_the_change(void **state)
 {
 	Etcfs__Control__MachineReport report = ETCFS__CONTROL__MACHINE_REPORT__INIT;
@@ -98,6 +113,7 @@ int main(void)
 	    cmocka_unit_test(a_follower_must_answer_and_stay),
 	    cmocka_unit_test(a_state_of_a_later_version_is_no_success),
 	    cmocka_unit_test(a_hold_of_another_file_counts_unless_all_holds_are_known),
+	    cmocka_unit_test(a_hold_from_a_package_counts_only_if_the_cluster_has_changed_that_file),
 	    cmocka_unit_test(a_store_must_have_applied_the_change),
 	};
 	return UNIT_RUN(tests);
