@@ -136,8 +136,8 @@ void checker_see_sync(const struct process *process)
 		return;
 	seen->disk_changes = machine->disk.changes;
 	seen->has = change_number(promises_machine_text(machine));
-	bool needs_place = synced_is_staged(&machine->synced) && process->intent != INTENT_PULL;
-	if (!seen->has_had[seen->has] && !promises.changes[seen->has].is_approved && needs_place)
+	if (!seen->has_had[seen->has] && !promises.changes[seen->has].is_approved && process->intent != INTENT_PULL &&
+	    synced_is_staged(&machine->synced))
 		promises_see_installation(machine, seen->has);
 	seen->has_had[seen->has] = true;
 }
