@@ -46,7 +46,10 @@ enum cli_exit change_ask(const struct invocation *invocation, const struct chang
 	if (question->text == NULL || invocation->yes || invocation->dry_run)
 		return EXIT_OK;
 	if (!change_asks_first(invocation))
-		return question->refusal != NULL ? command_fail(EXIT_FAILED, "%s", question->refusal) : EXIT_OK;
+		return question->refusal != NULL
+		           ? command_fail(EXIT_FAILED, "%s", question->refusal)
+		           : command_fail(EXIT_FAILED, "nothing was changed; pass --yes to answer this question: %s",
+		                          question->text);
 	if (terminal_confirm(question->text))
 		return EXIT_OK;
 	return question->advice != NULL ? command_fail(EXIT_FAILED, "nothing was changed; %s", question->advice)

@@ -39,7 +39,7 @@ struct change_files {
 
 struct change_question {
 	const char *text;    /* If it is NULL, there is nothing to ask. */
-	const char *refusal; /* The error for a script without --yes. If it is NULL, a script continues. */
+	const char *refusal; /* The error for a script without --yes. If it is NULL, the error has the text. */
 	const char *advice;  /* It follows a "no", and may be NULL. */
 };
 
@@ -88,6 +88,7 @@ enum cli_exit change_make(struct change *change) MUST_USE;
 bool change_is_guarded(const struct invocation *invocation);
 /* Whether somebody is there to confirm a change, and has not done so in advance. */
 bool change_asks_first(const struct invocation *invocation);
+/* Without --yes, a question that nobody can answer is a "no". */
 enum cli_exit change_ask(const struct invocation *invocation, const struct change_question *question) MUST_USE;
 /* Says that nothing was changed. */
 enum cli_exit change_declined(void);

@@ -53,10 +53,28 @@ const char *change_question_of_copy(const struct change *change, uint64_t change
                                     const char *ending)
 {
 	const char *to = change->invocation->to;
-	if (!change_asks_first(change->invocation) || (removals == 0 && to != NULL))
+	if (removals == 0 && to != NULL)
 		return NULL;
 	return arena_format(change->arena,
 	                    "This will make %" PRIu64 " changes in the cluster under %s, including %" PRIu64
 	                    " deletions. %s",
 	                    changes, to ?: "the root", removals, ending);
+}
+
+enum cli_exit change_check_destination(const struct invocation *invocation)
+{
+	if (!invocation->remove || invocation->to != NULL)
+		return EXIT_OK;
+	return command_fail(EXIT_USAGE,
+	                    "--delete requires --to; to replace all files in the cluster, pass '--to /'");
+}
+
+enum cli_exit change_check_source(const struct invocation *invocation, uint64_t file_count)
+{
+	if (!invocation->remove || file_count != 0)
+		return EXIT_OK;
+	return command_fail(EXIT_FAILED,
+	                    "nothing was changed, because %s contains no files to copy; to delete all files in %s, use "
+	                    "'etcfs del --recursive'",
+	                    invocation->arguments[0], invocation->to);
 }

@@ -34,7 +34,7 @@ static enum cli_exit apply_show(const struct change *change, struct change_quest
 {
 	const struct change_result *plan = &change->result;
 	ret_question->text = change_question_of_copy(change, plan->count, change_count_removed(plan), "Apply them?");
-	if (ret_question->text != NULL)
+	if (ret_question->text != NULL && change_asks_first(change->invocation))
 		change_print(plan->changes, plan->count, change->arena);
 	return EXIT_OK;
 }
@@ -57,6 +57,14 @@ static enum cli_exit apply_directory_times(const struct invocation *invocation,
 	return request.n_files != 0 ? client_ask(invocation, "apply", &request.base, arena, &response) : EXIT_OK;
 }
 
+static uint64_t apply_count_files(const Etcfs__Control__ApplyRequest *request)
+{
+	uint64_t count = 0;
+	for (size_t at = 0; at < request->n_files; at++)
+		count += !request->files[at]->leave && !S_ISDIR(request->files[at]->mode);
+	return count;
+}
+
 static enum cli_exit command_apply(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__ApplyRequest request = {.base = PROTO_BASE(etcfs__control__apply_request),
@@ -68,7 +76,9 @@ static enum cli_exit command_apply(const struct invocation *invocation, struct a
 		return command_fail(EXIT_USAGE,
 		                    "--keep-modes cannot be combined with --archive, which copies the modes");
 	TRY_EXIT(message_check(invocation));
+	TRY_EXIT(change_check_destination(invocation));
 	TRY_EXIT(local_read_without(invocation, arena, &request, &local));
+	TRY_EXIT(change_check_source(invocation, apply_count_files(&request)));
 	if (invocation->keep_modes)
 		TRY_EXIT(apply_keep_modes(invocation, &request, arena));
 	struct change change = change_of_apply(invocation, &request, arena);
@@ -105,8 +115,8 @@ const struct command cmd_apply = {
             "setgid directory. --archive preserves everything that cp -a does instead: owners, modes, times,\n"
             "ACLs, extended attributes, hard links, special files.\n"
             "\n"
-            "On a terminal, it asks first if files would be deleted or --to is missing. See COPYING TREES in\n"
-            "etcfs(1).\n"
+            "It asks first if files would be deleted or --to is missing; in a script, pass --yes. --delete\n"
+            "requires --to, and refuses a DIR without files. See COPYING TREES in etcfs(1).\n"
             "\n"
             "Examples\n"
             "  etcfs apply --to /nginx ./nginx\n"

@@ -176,8 +176,8 @@ static void restore_print(const struct restore_outcome *restored, struct arena *
 static enum cli_exit restore_confirm(struct session *session, const struct synced *synced, struct undo *undo)
 {
 	struct bytes shown = session_digest(&undo->past, undo->choice.below, session->arena);
-	if (!session_confirms(session, "Restore this on this machine only?"))
-		return change_declined();
+	const struct change_question question = {.text = "Restore this on this machine only?"};
+	TRY_EXIT(change_ask(session->invocation, &question));
 	enum cli_exit status = restore_run(session, synced, ROUND_DRY_RUN, undo);
 	return status == EXIT_OK ? session_check_shown(&undo->past, undo->choice.below, shown) : status;
 }
@@ -192,8 +192,8 @@ static enum cli_exit restore_undo(struct session *session, const struct synced *
 		return status;
 	restore_describe(session, undo, &restored->response);
 	bool changes = restored->response.n_changes != 0;
-	bool asks = changes && change_asks_first(invocation);
-	if (asks && !invocation->json)
+	bool asks = changes && !invocation->yes && !invocation->dry_run;
+	if (asks && change_asks_first(invocation))
 		restore_print(restored, session->arena);
 	if (asks && (status = restore_confirm(session, synced, undo)) != EXIT_OK)
 		return status;
@@ -313,7 +313,7 @@ const struct command cmd_restore = {
     .help = "Puts a file or directory back the way it was, on all machines: contents, modes, owners, links\n"
             "and extended attributes. Files deleted since then come back, and files added since then are\n"
             "deleted. To take back one edit and keep later work, use etcfs undo instead. The restore is atomic.\n"
-            "On a terminal, it shows the changes and asks first. See PAST REVISIONS in etcfs(1).\n"
+            "It shows the changes and asks first; in a script, pass --yes. See PAST REVISIONS in etcfs(1).\n"
             "\n"
             "WHEN is a revision from etcfs log (4711), an age (-10m), or a time. A date with a time, such as\n"
             "2026-12-01T13:00, is UTC unless it has an offset. Anything else that date -d accepts is local\n"

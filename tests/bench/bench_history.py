@@ -117,7 +117,8 @@ def _commands(options, node):
                 "`backup`": ("backup", node.folder / "backup")}
     found = {f"{name}, s": statistics.median(_timed(partial(node.etcfs, *words)) for _ in range(options.rounds))
              for name, words in commands.items()}
-    found["`restore --at -180d` of a directory, s"] = _timed(partial(node.etcfs, "restore", "--at", "-180d", "/etc/d8"))
+    restore = partial(node.etcfs, "restore", "--yes", "--at", "-180d", "/etc/d8")
+    found["`restore --at -180d` of a directory, s"] = _timed(restore)
     found["`backup --history`, s"] = _timed(
         partial(node.etcfs, "backup", "--history", node.folder / "backup", seconds=LONG_SECONDS))
     found["first `log --git` of a directory, s"] = _timed(

@@ -29,7 +29,7 @@ COMMANDS = (
     ("lease keep-alive {lease} --json", None), ("lease revoke {lease} --json", None), ("lease revoke {lease}", None),
     ("get /leased", None),
     ("apply --to /t {folder} --json", None), ("ls --recursive /t --json", None),
-    ("diff 4 now --json", None), ("restore --at 4 /d --json", None), ("restore --at 4 /d --dry-run --json", None),
+    ("diff 4 now --json", None), ("restore -y --at 4 /d --json", None), ("restore --at 4 /d --dry-run --json", None),
     ("restore --at 99999 /d", None), ("del /a --json", None), ("del /a", None), ("del -r /d --json", None),
     ("status --json", None), ("members --json", None), ("leader --json", None), ("leader move", None),
     ("member promote n1 --json", None), ("member remove n7", None),

@@ -13,7 +13,7 @@ import time
 from lib.harness import BUILDDIR, expect, sh, until
 from lib.runner import after, run
 from machines import READY_SECONDS, Site
-from manual import Page, all_pages, calls, etcfs_commands, expect_all_run, follow
+from manual import Page, all_pages, calls, etcfs_commands, expect_all_run, follow, paste
 
 PAGE = Page("docs/recovery.md")
 ETCD = "etcd --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://10.0.0.9:2379"
@@ -73,7 +73,8 @@ def the_unit_keeps_the_mount_through_restarts_and_crashes(site):
 def a_lost_directory_comes_back(site):
     for first, last in (("etcfs restore --at", "etcfs restore --at -1h /"), ("etcfs restore --from", None)):
         site[1].run("rm -r /etc.d/nginx")
-        follow(site, PAGE, "Restoring a file or a directory", first, last)
+        for item in PAGE.take("Restoring a file or a directory", first, last):
+            paste(site[item.machine], item.text.replace("etcfs restore", "etcfs restore --yes"))
         expect_members(site, 1, 2, 3)
 
 

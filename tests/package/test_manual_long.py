@@ -85,7 +85,9 @@ def three_machines_become_a_cluster(site):
 
 def paste_since(site, items, revision):
     """The cluster is younger than the ten minutes of the examples, so they go back to this revision."""
-    return "".join(paste(site[item.machine or 1], item.text.replace("-10m", revision)) for item in items)
+    return "".join(paste(site[item.machine or 1],
+                         item.text.replace("-10m", revision).replace(" restore", " restore -y"))
+                   for item in items)
 
 
 def a_change_is_seen_and_undone(site):

@@ -166,7 +166,7 @@ def edit_apply_and_together_check_on_the_mount_and_in_etc(site):
                 a.sh(f"export WORD={word}; {command}")
                 expect(word in (mount / "main").read_text(), f"{command} passes")
                 a.sync("add /etc/app")
-        a.sh(f"rm $ROOT/source/other; etcfs apply --delete --check '! ls /etc/app/other && ! ls {mount}/other' "
+        a.sh(f"rm $ROOT/source/other; etcfs apply -y --delete --check '! ls /etc/app/other && ! ls {mount}/other' "
              "--to /app $ROOT/source")
         a.sh("echo again >$ROOT/source/main")
         said = a.sh("etcfs apply --check 'etcfs put /app/x y' --to /app $ROOT/source", status=1)

@@ -24,8 +24,8 @@ def changes_of_the_cluster_pass_the_checks_of_their_path(site):
         a.sh(f"{APP}; {ADD}; echo typo | tee $ROOT/file >{main}; etcfs backup $ROOT/backup")
         broken = _revision(site)
         for command in ("edit {} /etc/app/main", "apply {} --to /app/main $ROOT/file",
-                        f"together {{}} {main.parent} cp $ROOT/file {main}", f"restore {{}} --at {broken} /",
-                        f"restore {{}} --at {broken} /etc/app/main", "restore {} --from $ROOT/backup /etc/app"):
+                        f"together {{}} {main.parent} cp $ROOT/file {main}", f"restore -y {{}} --at {broken} /",
+                        f"restore -y {{}} --at {broken} /etc/app/main", "restore -y {} --from $ROOT/backup /etc/app"):
             save(main, "good\n")
             command = f"TMPDIR=$ROOT EDITOR='cp $ROOT/file' etcfs {command}"
             said = a.sh(command.format(""), status=1)
@@ -44,7 +44,7 @@ def a_local_typo_does_not_block_an_edit_of_another_file(site):
 def restore_names_the_local_edits_that_it_does_not_undo(site):
     with site.machines(1) as (a,):
         a.sh(f"{APP}; {ADD}")
-        restore = f"etcfs restore --at {_revision(site)}"
+        restore = f"etcfs restore --yes --at {_revision(site)}"
         a.sh(f"echo newer >app/other; {ADD}; echo typo >app/main")
         expect("local change" not in a.sh(f"{restore} /etc/app/other"), "it names only files of its path")
         said = a.sh(f"{restore} /etc/app")
@@ -58,8 +58,8 @@ def import_and_apply_name_the_files_of_other_users(site):
         a.sh("mkdir -p new/app; cd new/app; touch main service; chown 77 service")
         sh("mkdir app; touch app/main app/planted app/service elsewhere; chown 77 app/* elsewhere", cwd=site[1].mount)
         for command, wanted in (("apply new/app --to /app", ["/app/main", "/app/planted"]),
-                                ("import new/app --to /app", ["/app/planted"]), ("import new", ["/app/planted"]),
-                                ("import --delete new/app --to /app", [])):
+                                ("import new/app --to /app", ["/app/planted"]), ("import -y new", ["/app/planted"]),
+                                ("import -y --delete new/app --to /app", [])):
             said = a.sh(f"etcfs {command}")
             expect([line.split()[2] for line in said.splitlines() if "UID 77" in line] == wanted, f"{command}: {said}")
         a.sh("mkdir many; cd many; seq 1000 | xargs touch")
@@ -103,7 +103,7 @@ def restore_brings_back_a_deleted_account_and_no_other(site):
             a.sh(f"etcfs restore {source} --dry-run --users anna; etcfs restore {source} -m rehired --users ann")
             wait_users("ann", "late")
             expect(b.sh("id ann; getent shadow ann") == ann, "she has her password and her groups")
-        a.sh(f"etcfs restore --at {before} --users")
+        a.sh(f"etcfs restore --yes --at {before} --users")
         wait_users("ann", "anna")
         expect((site[1] / "etcfs-users/anna:deleted:passwd").exists(), "the records of deletions stay")
 

@@ -45,7 +45,7 @@ def _revision(site):
 
 
 def _undo(machine, revision, path="/etc/app", status=0):
-    return machine.sh(f"etcfs restore --local --at {revision} {path}", status=status)
+    return machine.sh(f"etcfs restore --yes --local --at {revision} {path}", status=status)
 
 
 def _kept(machine):
@@ -215,7 +215,7 @@ def what_is_unsafe_is_refused_as_a_whole(site):
                     ("etcfs sync pause /etc/app; ", f"{good} /etc/app", "paused"),
                     ("etcfs sync resume /etc/app; echo 'receive-only = true' >>etcfs-sync/etc:app; ",
                      f"{good} /etc/app", "may not publish")):
-                said = a.sh(f"{before}etcfs restore --local --at {words}", status=1)
+                said = a.sh(f"{before}etcfs restore --yes --local --at {words}", status=1)
                 expect(reason in said and tree(a / "app") == files, f"{words}: {said}")
                 expect("changed  " not in said and "cluster's change" not in said, f"it claims no change: {said}")
 
@@ -248,7 +248,7 @@ def a_killed_restore_loses_no_edit(site):
         good = _revision(site)
         with site.outage():
             a.sh("echo edit | tee app/main >app/other; strace -o /dev/null -e inject=renameat2:signal=KILL:when=2 "
-                 f"etcfs restore --local --at {good} /etc/app", status=None)
+                 f"etcfs restore --yes --local --at {good} /etc/app", status=None)
             expect((a.text("app/main"), a.text("app/other")) == ("first\n", "edit\n"), "it has stopped halfway")
             _undo(a, good)
             expect(a.text("app/other") == "first\n" and _kept(a) == ["edit\n"] * 2, "the next one completes it")

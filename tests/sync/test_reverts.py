@@ -225,10 +225,10 @@ def a_restore_says_that_it_is_staged(cluster):
     with _syncing(cluster, [], ASK):
         good = _plan(cluster)["plan"]["good"]["revision"]
         save(cluster[1] / "app/main", "1")
-        expect("stages" not in cluster[1].etcfs("restore", "--at", good, "/app"), "the good files need no stages")
+        expect("stages" not in cluster[1].etcfs("restore", "-y", "--at", good, "/app"), "the good files need no stages")
         save(cluster[1] / "app/main", "1")
         _rollout(cluster, "promote --all /app")
-        restore = f"{BUILDDIR / 'etcfs'} --data-dir {cluster[1].data} restore --at {good} /app"
+        restore = f"{BUILDDIR / 'etcfs'} --data-dir {cluster[1].data} restore --yes --at {good} /app"
         said = sh(f"{restore} 2>&1 >/dev/null")
         expect("now go through its stages" in said, said)
         _rollout(cluster, re.search("run: etcfs rollout (.*)", said)[1])

@@ -81,10 +81,10 @@ def files_come_back_from_a_backup_in_one_revision(cluster):
     expect(now(n1) == before, "nothing was changed")
     typed(n1, "restore", "--from", backup, "/d", answer="y")
     expect(now(n1) == before + 1, "a restore is one revision")
-    expect("nothing to do" in n1.etcfs("restore", "--from", backup, "/d"), "a second restore has nothing to do")
+    expect("nothing to do" in n1.etcfs("restore", "-y", "--from", backup, "/d"), "a second restore has nothing to do")
     expect(n1.etcfs("backup", "diff", backup, "/d") == "" and load(n1 / "outside") == "outside\n", "only /d came back")
     expect(os.stat(n1 / "d/a").st_ino == os.stat(n1 / "d/other").st_ino, "names of one file")
-    n1.etcfs("restore", "--from", backup, "--to", "/copy/of", "/d/sub")
+    n1.etcfs("restore", "--yes", "--from", backup, "--to", "/copy/of", "/d/sub")
     expect(load(n1 / "copy/of/x") == "x\n", "another path")
     etcdctl.put(n1, "/d/key", b"a client may still change its key")
 
@@ -190,7 +190,7 @@ def a_name_comes_back_to_its_file(cluster):
     for name in ("a", "b"):
         n1.etcfs("backup", backup)
         (n1 / "names" / name).unlink()
-        n1.etcfs("restore", "--from", backup, "/names")
+        n1.etcfs("restore", "--yes", "--from", backup, "/names")
         expect(os.path.samefile(n1 / "names/a", n1 / "names/b"), f"{name} is a name of the same file again")
 
 
@@ -208,7 +208,7 @@ def a_restored_file_is_as_closed_as_it_was(cluster):
         n1.etcfs("backup", *kind, backup)
         sh("rm -r top/closed && chmod 751 top", cwd=n1.mount)
         revision = now(n1)
-        n1.etcfs("restore", "--from", backup, "/top/closed/sub/key")
+        n1.etcfs("restore", "--yes", "--from", backup, "/top/closed/sub/key")
         expect_same_text(before, sh("getfacl top/closed top/closed/sub", cwd=n1.mount), "the directories above")
         expect(modes(n1, "top") == ["751 0"] and now(n1) == revision + 1, "one that exists stays; it is one revision")
         sh("chmod 755 top", cwd=n1.mount)
@@ -220,7 +220,7 @@ def a_snapshot_without_attributes_opens_no_file(cluster):
        cwd=n1.mount)
     n1.etcfs("backup", "--etcd", "--bare", backup)
     save(n1 / "own/changed", "2\n")
-    said = n1.etcfs("restore", "--from", backup, "/own")
+    said = n1.etcfs("restore", "--yes", "--from", backup, "/own")
     expect(modes(n1, "own", "own/same", "own/changed") == ["700 0", "600 7", "600 7"], f"nothing is opened:\n{said}")
     expect(load(n1 / "own/changed") == "1\n" and "/own/same" not in said, f"only the content comes back:\n{said}")
 
@@ -230,7 +230,7 @@ def a_restore_leaves_keys_with_a_lease_alone(cluster):
     etcdctl.put(n1, "/service/leader", b"former")
     n1.etcfs("backup", backup)
     etcdctl.run(n1, "put", "--lease", f"{etcdctl.ask(n1, 'lease', 'grant', '3600')['ID']:x}", "/service/leader", "now")
-    n1.etcfs("restore", "--from", backup, "/service")
+    n1.etcfs("restore", "--yes", "--from", backup, "/service")
     expect(load(n1 / "service/leader") == "now", "the client that keeps the lease alive has its value")
 
 

@@ -85,7 +85,7 @@ def paths_on_a_mount_are_keys(cluster):
     expect("below/" in n2.etcfs("ls", ".", cwd=n2 / "seen") and "seen/" in n2.etcfs("ls", "..", cwd=n2 / "seen"),
            "paths of directories are keys")
     os.unlink(n1 / "seen/below/file")
-    n2.etcfs("restore", "--at", str(revision), "./file", cwd=n2 / "seen/below")
+    n2.etcfs("restore", "--yes", "--at", str(revision), "./file", cwd=n2 / "seen/below")
     expect(load(n1 / "seen/below/file") == "first", "the path of a removed file is a key")
     n2.etcfs("apply", "--to", "./copy", n2 / "seen/below", cwd=n2 / "seen")
     expect(load(n1 / "seen/copy/file") == "first", "the path of a new file is a key")

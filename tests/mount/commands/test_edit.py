@@ -78,7 +78,7 @@ def a_time_means_the_newest_revision_at_that_time(cluster):
 
     until(lambda: "-one\n+two\n" in cluster[3].etcfs("diff", age(), "now", "/timed", status=None), 30,
           "an age such as -1200ms is not read as an option")
-    until(lambda: cluster[3].etcfs("restore", "--at", age(), "/timed") and load(n1 / "timed") == "one\n", 30,
+    until(lambda: cluster[3].etcfs("restore", "--yes", "--at", age(), "/timed") and load(n1 / "timed") == "one\n", 30,
           "restore accepts an age")
 
 
@@ -89,7 +89,7 @@ def the_log_of_a_directory_has_all_changes_below_it(cluster):
     expect("/l/m/f" in said and " n2 " in said and "/lm" not in said, said)
     revision = json.loads(n1.etcfs("log", "--json", "--limit", "1", "/l/m/f"))["revision"]
     sh("rm -r l", cwd=n1.mount)
-    n1.etcfs("restore", "--at", revision, "/l")
+    n1.etcfs("restore", "--yes", "--at", revision, "/l")
     expect("/l/m/f  by root (0)" in said, f"the log names the user: {said}")
     restored = json.loads(n1.etcfs("log", "--json", "--limit", "1", "/l"))
     expect(len(restored["events"]) == 3 and restored["revision"] == now(n1), f"one revision: {restored}")

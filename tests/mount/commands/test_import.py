@@ -144,7 +144,7 @@ def _import_many(n1, many, again):
     sh(f"rm {many}/f*")
     said = n1.etcfs("import", "--delete", "--dry-run", many, "--to", "/many")
     expect(len(said.splitlines()) == MANY + 2 and "removed     /many/faaaa\n" in said, said[-500:])
-    n1.etcfs("import", "--delete", many, "--to", "/many")
+    n1.etcfs("import", "--yes", "--delete", many, "--to", "/many")
     expect(sorted(os.listdir(n1 / "many")) == ["sub", "zz"], "files that are gone in the source are removed")
 
 
@@ -159,7 +159,7 @@ def what_cannot_be_imported_is_said_first(cluster):
     with socket.socket(socket.AF_UNIX) as here:
         here.bind(str(source / "socket"))
     before = now(n1)
-    said = n1.etcfs("import", "--delete", source, "--to", "/odd", status=1)
+    said = n1.etcfs("import", "--yes", "--delete", source, "--to", "/odd", status=1)
     for part in ("large: file too large (1.0 MiB; etcfsd's --max-file-size", "socket: sockets cannot", "--yes"):
         expect(part in said, said)
     typed(n1, "import", source, "--to", "/odd", answer="n", status=1)

@@ -93,7 +93,7 @@ def a_write_that_leaves_the_mount_is_refused(cluster):
     before, keys = node.status()["revision"], cluster.folder / "keys"
     for word in link / "ssl/site", link / "ssl/new", "ssl/site", "./ssl/site", node / "leaving/ssl/site":
         _edit(node, word, status=USAGE, cwd=link)
-        for words in ["apply", keys, "--to"], ["import", keys, "--to"], ["restore", "--at", before]:
+        for words in ["apply", keys, "--to"], ["import", keys, "--to"], ["restore", "-y", "--at", before]:
             expect("mount" in node.etcfs(*words, word, status=USAGE, cwd=link), f"{words} {word} says why")
     expect(node.status()["revision"] == before, "no key was written")
     _edit(node, link / "back/site")

@@ -151,9 +151,9 @@ def each_command_keeps_its_message(cluster):
     cluster.sh("mkdir why $OUTSIDE/why; echo 1 >why/a; echo 2 >$OUTSIDE/why/a; etcfs backup $OUTSIDE/backup")
     first = cluster.last("/why")["revision"]
     for command in ('etcfs apply -m "$TEXT" --to /why $OUTSIDE/why',
-                    f'etcfs restore --message "$TEXT" --at {first} /why',
+                    f'etcfs restore --yes --message "$TEXT" --at {first} /why',
                     'EDITOR="sed -i s/1/3/" etcfs edit -m "$TEXT" /why/a',
-                    'etcfs restore -m "$TEXT" --from $OUTSIDE/backup /why',
+                    'etcfs restore --yes -m "$TEXT" --from $OUTSIDE/backup /why',
                     'etcfs together -m "$TEXT" why sh -c "echo 4 >why/a"'):
         before = cluster.last("/why")["revision"]
         cluster.sh(command, login=UID)

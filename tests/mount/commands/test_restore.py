@@ -61,8 +61,8 @@ def a_subtree_is_restored_as_it_was(cluster):
                  "added       /t/deep/er/b", "removed     /t/kind/", "added       /t/kind", "changed     /t/link"):
         expect(re.search(rf"(?m)^{line}$", said), f"{line} is not in\n{said}")
     expect("same" not in said, "files without a difference are not listed")
-    real = cluster[2].etcfs("restore", "--at", then, "/t")
-    expect("nothing to do" in n1.etcfs("restore", "--at", then, "/t"), "a second restore has nothing to do")
+    real = cluster[2].etcfs("restore", "--yes", "--at", then, "/t")
+    expect("nothing to do" in n1.etcfs("restore", "--yes", "--at", then, "/t"), "a second restore has nothing to do")
     expect(real.splitlines()[1:-1] == said.splitlines()[1:-1], "the dry run showed the real changes")
     for text in (said, real):
         expect(re.match(rf"as it was on .* ago \(revision {then}\)\n", text),
@@ -74,9 +74,9 @@ def a_subtree_is_restored_as_it_was(cluster):
     sh("echo more >> t/deep/er/b && rmdir t/empty && echo again > t/made/by/client && rm -r t", cwd=cluster[3].mount)
     expect("/t did not exist" in n1.etcfs("restore", "--at", now(n1), "/t", status=3),
            "a directory that exists neither then nor now is refused")
-    n1.etcfs("restore", "--at", f"{before + 1}", "/t")
+    n1.etcfs("restore", "--yes", "--at", f"{before + 1}", "/t")
     expect_tree(cluster, "t", wanted)
-    n1.etcfs("restore", "--at", before, "/t")
+    n1.etcfs("restore", "--yes", "--at", before, "/t")
     expect_tree(cluster, "t", changed)
 
 
@@ -86,18 +86,18 @@ def one_file_is_restored_with_the_directories_above_it(cluster):
        cwd=n1.mount)
     then = now(n1)
     sh("rm -r up/secret", cwd=n1.mount)
-    n1.etcfs("restore", "--at", then, "/up/secret/in/f")
+    n1.etcfs("restore", "--yes", "--at", then, "/up/secret/in/f")
     expect(load(cluster[3] / "up/secret/in/f") == "s\n" and not os.path.exists(n1 / "up/secret/in/other"),
            "only the named file is restored")
     expect(os.stat(cluster[2] / "up/secret").st_mode & 0o777 == 0o700, "a restored directory above has its old mode")
     save(n1 / "up/late", "x")
-    n1.etcfs("restore", "--at", then, "/up/late")
+    n1.etcfs("restore", "--yes", "--at", then, "/up/late")
     expect(not os.path.exists(cluster[2] / "up/late"), "a file that did not exist then is removed")
     etcdctl.put(n1, "/bare/only", b"1")
-    n1.etcfs("restore", "--at", then, "/bare/only")
+    n1.etcfs("restore", "--yes", "--at", then, "/bare/only")
     expect(os.path.isdir(cluster[2] / "bare"), "the directory of a removed file stays")
     sh("rm -r up && echo file > up", cwd=n1.mount)
-    said = n1.etcfs("restore", "--at", then, "/up/secret/in/f", status=1)
+    said = n1.etcfs("restore", "--yes", "--at", then, "/up/secret/in/f", status=1)
     expect("/up is now a file" in said, said)
 
 
@@ -108,7 +108,7 @@ def invalid_arguments_are_refused(cluster):
                                 (("--at", 10 ** 9, "/t"), 1, "in the future"),
                                 (("--at", 1, "/never"), 3, "/never did not exist"),
                                 (("--at", 1, "never"), 2, "start with '/'")):
-        said = n1.etcfs("restore", *words, status=status)
+        said = n1.etcfs("restore", "--yes", *words, status=status)
         expect(part in said, said)
 
 
@@ -121,11 +121,11 @@ def a_restore_too_large_for_one_revision_is_refused(cluster):
     then = now(n1)
     for name in "ab":
         etcdctl.run(n1, "del", "--prefix", f"/many/{name}/f")
-    said = n1.etcfs("restore", "--at", then, "/many", status=1)
+    said = n1.etcfs("restore", "--yes", "--at", then, "/many", status=1)
     expect("for one revision (the limit" in said and len(os.listdir(n1 / "many/a")) == 0, said)
-    n1.etcfs("restore", "--at", then, "/many/a")
+    n1.etcfs("restore", "--yes", "--at", then, "/many/a")
     expect(len(os.listdir(cluster[2] / "many/a")) == MANY, "half of the files fit, with one guard for each")
-    n1.etcfs("restore", "--at", 1, "/many")
+    n1.etcfs("restore", "--yes", "--at", 1, "/many")
     expect(not os.path.exists(cluster[3] / "many"), "a whole directory can be removed in one revision")
 
 
@@ -147,7 +147,7 @@ def times_are_in_the_time_zone_of_the_user(cluster):
     until(lambda: finds(f"{int(time.time() - saved) - 1} seconds ago"), 30, f"an age finds revision {then}")
     for when, why in (("2100-01-01", "in the future"), ("tomorrow", "in the future"),
                       ("2001-01-01", "before the first change"), ("last year", "before the first change")):
-        expect(why in n1.etcfs("restore", "--at", when, "/", status=1), when)
+        expect(why in n1.etcfs("restore", "--yes", "--at", when, "/", status=1), when)
     expect("invalid revision or time" in n1.etcfs("restore", "--at", "soon", "/moment", status=2), "soon")
     expect(load(n1 / "moment") == "now", "nothing was changed")
 
@@ -195,7 +195,7 @@ def a_restore_is_planned_again_after_a_change_by_others(cluster):
         begun = int(now(n1))
         writer = Worker(write)
         try:
-            made = json.loads(cluster[2].etcfs("restore", "--json", "--at", then, "/race"))["revision"]
+            made = json.loads(cluster[2].etcfs("restore", "--yes", "--json", "--at", then, "/race"))["revision"]
         finally:
             writer.stop()
         # If f has its old content already, restore does not change it. A save that comes before the restore then stays.
@@ -214,7 +214,7 @@ def a_restore_raises_events_for_the_changes_only(cluster):
     watched = {"w": n2 / "w", **{name: n2 / "w" / name for name in ("changes", "same", "mode")}}
     recorder = Recorder(watched, n2 / "marks", "MODIFY|CLOSE_WRITE|CREATE|DELETE|ATTRIB|MOVED_TO|MOVED_FROM")
     recorder.begin(n1 / "marks")
-    cluster[3].etcfs("restore", "--at", then, "/w")
+    cluster[3].etcfs("restore", "--yes", "--at", then, "/w")
     told = recorder.end(n1 / "marks")
     text = "\n".join(told)
     for wanted in (r"w CREATE\S* goes", r"changes MODIFY", r"changes CLOSE_WRITE", r"mode ATTRIB", r"w DELETE new"):
@@ -251,7 +251,7 @@ def a_directory_is_applied_in_one_revision(cluster):
     expect(os.path.exists(n1 / "app/v1/extra") and os.path.islink(n1 / "app/v1/conf.d/link"),
            "without --delete no file is removed")
     expect(os.stat(n1 / "app/v1").st_mode & 0o777 == 0o755, "the mode of the existing directory does not change")
-    said = n1.etcfs("apply", "--delete", "--to", "/app/v1", folder)
+    said = n1.etcfs("apply", "--yes", "--delete", "--to", "/app/v1", folder)
     expect("removed     /app/v1/extra\n" in said and "removed     /app/v1/conf.d/empty/\n" in said, said)
     expect(sorted(os.listdir(cluster[2] / "app/v1")) == ["binary", "conf.d", "conf.d-x", "main.conf"],
            "with --delete other files are removed")
@@ -347,7 +347,7 @@ def apply_refuses_to_replace_objects_of_another_type(cluster):
     said = n1.etcfs("apply", "--to", "/way", folder, status=1)
     expect("/way/d is a file in the cluster" in said and load(n1 / "way/f/keep") == "keep\n", said)
     expect(not os.path.exists(n1 / "way/f/x"), "a refused apply changes nothing")
-    n1.etcfs("apply", "--delete", "--to", "/way", folder)
+    n1.etcfs("apply", "--yes", "--delete", "--to", "/way", folder)
     expect(load(cluster[3] / "way/f") == "f\n" and load(cluster[3] / "way/d/x") == "x\n",
            "--delete replaces files by directories and directories by files")
     sh(f"mkfifo {folder}/pipe")
@@ -370,13 +370,13 @@ def apply_keeps_the_mode_of_the_root(cluster):
     os.chmod(n1.mount, 0o751)
     sh(f"mkdir -p {folder} && echo r > {folder}/rooted && chmod 700 {folder}")
     before = now(n1)
-    n1.etcfs("apply", folder)
+    n1.etcfs("apply", "--yes", folder)
     expect(load(cluster[2] / "rooted") == "r\n" and os.stat(cluster[2].mount).st_mode & 0o777 == 0o751,
            "the root keeps its mode")
-    n1.etcfs("apply", "--delete", folder)
+    n1.etcfs("apply", "--yes", "--delete", "--to", "/", folder)
     expect(os.listdir(cluster[2].mount) == ["rooted"] and os.stat(cluster[2].mount).st_mode & 0o777 == 0o751,
            "the root keeps its mode with --delete")
-    cluster[3].etcfs("restore", "--at", before, "/")
+    cluster[3].etcfs("restore", "--yes", "--at", before, "/")
     expect(not os.path.exists(n1 / "rooted") and load(n1 / "below/one") == "f\n", "restore brings everything back")
 
 

@@ -30,7 +30,7 @@ def _together(script):
 
 
 def _upload(command, script):
-    return f"rm -rf $COPY; cp -a . $COPY; cd $COPY; {script}; $ETCFS {command} --delete --to $KEY ."
+    return f"rm -rf $COPY; cp -a . $COPY; cd $COPY; {script}; $ETCFS {command} --yes --delete --to $KEY ."
 
 
 # Each way has a script that creates the file, and one that changes it.
@@ -123,7 +123,7 @@ def viper_follows_restore(site):
         for script in OVERWRITE, SED, LINK:
             app.change(script, 1)
             app.wait_loaded(1)
-            site.writer.etcfs("restore", "--at", first, app.key)
+            site.writer.etcfs("restore", "--yes", "--at", first, app.key)
             app.wait_loaded(0)
 
 

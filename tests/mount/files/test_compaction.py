@@ -96,7 +96,7 @@ def files_keep_their_history_if_a_client_compacts(cluster):
     expect(facts["oldest_revision"] <= int(old) < facts["oldest_complete_revision"], facts)
     expect(f"of clients' keys since {facts['oldest_complete_revision']}" in said and "whole" not in said, said)
     expect("no longer available" in n1.etcfs("restore", "--at", old, "/registry", status=1), "nothing is restored")
-    expect("/registry/pod: cannot restore that version" in n1.etcfs("restore", "--at", old, "/"),
+    expect("/registry/pod: cannot restore that version" in n1.etcfs("restore", "--yes", "--at", old, "/"),
            "the rest can")
     expect(load(n1 / "nginx/site") == "old" * 2000, "the file is restored")
     expect([load(n1 / "registry" / name) for name in ("pod", "added")] == ["second", "since"], "the keys stay")

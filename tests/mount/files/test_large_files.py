@@ -90,7 +90,7 @@ def trees_are_compared_and_restored_with_their_contents(cluster):
     revision = node.status()["revision"]
     save(node / "tree/a", text[:-1] + "!")
     expect("a" in node.etcfs("diff", revision, "/tree", status=None), "the difference is found")
-    node.etcfs("restore", "--at", revision, "/tree")
+    node.etcfs("restore", "--yes", "--at", revision, "/tree")
     expect_everywhere(cluster, "tree/a", text)
     expect(load(node / f".etcfs/at/{revision}/tree/a") == text, "the past has the content")
 

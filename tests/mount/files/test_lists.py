@@ -108,7 +108,7 @@ def the_past_is_protected_by_the_lists_of_then_and_of_today(cluster):
     expect(not may(n2, path, ALICE), "a user without the right now cannot read the past")
     expect(may(n2, "past", BOB) and not may(n2, path, BOB), "a user without the right then cannot read the past")
     before = sh("getfacl -n -c past", cwd=n1 / f".etcfs/at/{then}")
-    n2.etcfs("restore", "--at", then, "/past")
+    n2.etcfs("restore", "--yes", "--at", then, "/past")
     expect(sh("getfacl -n -c past", cwd=n1.mount) == before, "restore restores the list")
     expect(may(n2, "past", ALICE) and not may(n2, "past", BOB), "the restored list is valid")
 

@@ -39,7 +39,7 @@ def only_the_files_of_members_outlast_the_retention(cluster):
     until(lambda: errno_of(os.stat, observer / f".etcfs/at/{old}") == errno.ENODATA, 20, "the observer has compacted")
     expect(load(node / f".etcfs/at/{old}/web/site") == "old", "the member has the old file")
     expect("shorter history" in node.etcfs("get", "--revision", old, "/registry/pod", status=1), "but no old value")
-    node.etcfs("restore", "--at", old, "/web/site")
+    node.etcfs("restore", "--yes", "--at", old, "/web/site")
     until(lambda: load(observer / "web/site") == "old", 20, "the observer follows")
     history = node.status()["history"]
     expect((history["limit"], history["limit_ms"]) == ("age", 3600 * 1000), history)

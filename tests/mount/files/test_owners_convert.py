@@ -54,7 +54,7 @@ def going_back_keeps_a_converted_owner(site):
 def a_deleted_file_comes_back_with_a_warning(site):
     on(site[2], "rm app/key")
     for option in "--dry-run", "--yes":
-        said = on(site[2], f"etcfs restore {option} --at {site.numeric} /app/key")
+        said = on(site[2], f"etcfs restore --yes {option} --at {site.numeric} /app/key")
         expect("/app/key has the group 105 from before owners were converted" in said, said)
     site.expect_readers("app/key")
     on(site[1], "etcfs owners names --yes")

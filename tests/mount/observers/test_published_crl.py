@@ -171,8 +171,8 @@ def replacing_the_whole_tree_spares_the_list_and_the_plans(cluster):
         n1.etcfs("rollout", "plan", "/app", "--stages", stages)
         if not stale.exists():
             n1.etcfs("export", "/", stale)
-    for words in (["restore", "/", "--at", str(revision)], ["apply", "--delete", before], ["apply", stale],
-                  ["import", "--delete", before], ["import", stale]):
+    for words in (["restore", "/", "--at", str(revision)], ["apply", "--delete", "--to", "/", before],
+                  ["apply", stale], ["import", "--delete", "--to", "/", before], ["import", stale]):
         expect("/etcfs-" not in (said := n1.etcfs(*words, "--yes")), f"{words}: {said}")
     expect("1,ask,all" in n1.etcfs("rollout", "plan"), "the plan is still in force")
 
