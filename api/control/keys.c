@@ -6,6 +6,8 @@
 #include "api/control/shape.h"
 #include "api/control/trees.h"
 #include "api/rpc/rpc.h"
+#include "base/clock.h"
+#include "base/problem.h"
 #include "base/proto.h"
 #include "store/subtree/tree.h"
 #include "store/weight.h"
@@ -111,15 +113,25 @@ static void keys_command(struct kv_command *command, const struct kv_op *ops, si
 	command->txn.success_count = count;
 }
 
+static enum err keys_plan_put(struct rpc_call *call, struct tree_plan *plan, const struct kv_put *put)
+{
+	const struct attr_new creator = {.uid = call->caller->uid,
+	                                 .gid = call->caller->gid,
+	                                 .umask = ((const Etcfs__Control__PutRequest *)call->request)->umask,
+	                                 .now_ns = clock_wall_ns()};
+	TRY(tree_check_put(plan, put->key, put->value.size != 0));
+	return tree_add_put(plan, *put, creator);
+}
+
 /* Fails if the command would hide or remove other files. Adds guards to it, so that it also fails if others make such
- * files just now. */
+ * files just now. A put also gets the attributes of a new file. */
 static enum err keys_keep_files(struct rpc_call *call, const struct kv_op *op, struct kv_command *command)
 {
 	struct tree_plan plan;
 	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
 	tree_plan_init(&plan, view, BYTES_NONE, &call->scratch);
-	enum err err = op->kind == KV_PUT ? tree_check_put(&plan, op->put.key, op->put.value.size != 0)
-	                                  : tree_check_delete(&plan, op->del.range.start);
+	enum err err =
+	    op->kind == KV_PUT ? keys_plan_put(call, &plan, &op->put) : tree_check_delete(&plan, op->del.range.start);
 	struct bytes key = op->kind == KV_PUT ? op->put.key : op->del.range.start;
 	bool may_know = err == ERR_OK || control_check_read(call, view, key, NULL) == ERR_OK;
 	bool has_guards = !kv_obeys_roles(view, call->caller); /* they need rights on the directories above */
@@ -159,10 +171,8 @@ static enum err put_make(struct rpc_call *call, struct kv_command *ret_command)
 	    .value = proto_bytes(request->value),
 	    .keep_attr = true, /* the file keeps its mode, owner and extended attributes */
 	};
-	if (request->keep_files)
-		err = keys_keep_files(call, op, ret_command);
 	keys_command(ret_command, op, 1);
-	return err;
+	return request->keep_files ? keys_keep_files(call, op, ret_command) : ERR_OK;
 }
 
 static void put_done(struct rpc_call *call, const struct kv_result *result)

@@ -29,6 +29,7 @@ struct planned {
 	int64_t at_revision, at_time_ns;
 	int64_t revision;          /* the new one; 0: nothing was changed */
 	const struct caller *user; /* only of amend: see tree_amend */
+	bool is_dry_run;
 };
 
 enum err tree_check_path(struct rpc_call *call, ProtobufCBinaryData path)
@@ -182,6 +183,7 @@ static enum err planned_finish(struct rpc_call *call, enum err err, bool dry_run
 	struct planned *planned = call->state;
 	struct tree_plan *tree = &planned->tree;
 	kv_view_close(tree->view);
+	planned->is_dry_run = dry_run;
 	if (err == ERR_PERMISSION && tree->refused_deed != NULL) /* so it gets into the log and the audit log */
 		return rpc_refuse(call, tree->refused_deed, tree->refused_key);
 	if (err != ERR_OK)
@@ -189,6 +191,17 @@ static enum err planned_finish(struct rpc_call *call, enum err err, bool dry_run
 	if (!dry_run && tree->op_count != 0)
 		*ret_command = (struct kv_command){.kind = KV_COMMAND_TXN, .txn = tree_plan_txn(tree)};
 	return ERR_OK;
+}
+
+/* Returns NULL if the attributes are unknown. */
+static Etcfs__Control__ApplyFile *planned_result(struct rpc_call *call, struct kv_view *view, const struct attr *attr)
+{
+	if (attr->mode == 0)
+		return NULL;
+	Etcfs__Control__ApplyFile *file = arena_take(&call->arena, sizeof *file);
+	*file = (Etcfs__Control__ApplyFile){
+	    .base = PROTO_BASE(etcfs__control__apply_file), .mode = attr->mode, .uid = attr->uid, .gid = attr->gid};
+	return tree_shape_xattrs(call, view, attr->xattrs, &file->n_xattrs, &file->xattrs) == ERR_OK ? file : NULL;
 }
 
 static Etcfs__Control__PlannedChange **planned_changes(struct rpc_call *call)
@@ -199,7 +212,9 @@ static Etcfs__Control__PlannedChange **planned_changes(struct rpc_call *call)
 	    [TREE_CHANGED] = ETCFS__CONTROL__PLANNED_KIND__changed,
 	    [TREE_ATTRIBUTES] = ETCFS__CONTROL__PLANNED_KIND__attributes,
 	};
-	const struct tree_plan *tree = &((const struct planned *)call->state)->tree;
+	const struct planned *planned = call->state;
+	const struct tree_plan *tree = &planned->tree;
+	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
 	Etcfs__Control__PlannedChange **changes = arena_take(&call->arena, (tree->change_count + 1) * sizeof *changes);
 	for (size_t at = 0; at < tree->change_count; at++) {
 		changes[at] = arena_take(&call->arena, sizeof **changes);
@@ -207,8 +222,10 @@ static Etcfs__Control__PlannedChange **planned_changes(struct rpc_call *call)
 		    .base = PROTO_BASE(etcfs__control__planned_change),
 		    .kind = kinds[tree->changes[at].kind],
 		    .key = proto_data(tree->changes[at].key),
+		    .result = planned->is_dry_run ? planned_result(call, view, &tree->changes[at].attr) : NULL,
 		};
 	}
+	kv_view_close(view);
 	return changes;
 }
 

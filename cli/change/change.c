@@ -1,19 +1,48 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/change/change.h"
 
+#include "base/proto.h"
 #include "cli/change/checks.h"
 #include "cli/change/plan.h"
 #include "cli/change/templates.h"
 #include "cli/change/warnings.h"
-#include "client/terminal/terminal.h"
 
-enum cli_exit change_make(struct change *change)
+enum { CHANGE_ATTEMPTS_MAX = 16 };
+
+/* A guard can stop a change of several revisions halfway, and a file that a program rewrites all the time would block a
+ * change for ever. In these two cases the daemon's own plan is enough, unless a question or a check depends on ours. */
+static bool change_needs_guard(const struct plan *plan, int attempt)
 {
+	const struct change *change = plan->change;
+	if (plan->is_approved || plan->checked_count != 0)
+		return true;
+	bool could_remove_unasked = change->invocation->remove && !change->invocation->yes;
+	return !change->is_stepwise && (attempt < CHANGE_ATTEMPTS_MAX || could_remove_unasked);
+}
+
+/* Makes the request fail if its files, or those that a check may have read, have changed since the plan. */
+static void change_guard(const struct plan *plan)
+{
+	const struct change *change = plan->change;
+	if (*change->shown == NULL)
+		*change->shown = change_unless_changed_since(change->planned_at, change->arena);
+	Etcfs__Control__Shown *guard = *change->shown;
+	for (size_t at = 0; at < plan->checked_count; at++) {
+		const char *directory = arena_format(change->arena, "%s/", plan->checked[at]);
+		guard->directories =
+		    arena_more(change->arena, guard->directories, guard->n_directories, sizeof *guard->directories);
+		guard->directories[guard->n_directories++] = proto_data(bytes_of_string(directory));
+	}
+}
+
+static enum cli_exit change_attempt(struct change *change, int attempt)
+{
+	bool is_independent = change->shown != NULL && *change->shown == NULL;
 	const struct invocation *invocation = change->invocation;
-	struct change_question question = {0};
+	struct question question = {0};
 	struct plan plan;
 
-	TRY_EXIT(change->kind->send(change, CHANGE_PLAN));
+	TRY_EXIT(change->send(change, CHANGE_PLAN));
 	TRY_EXIT(plan_read(change, &plan));
 
 	TRY_EXIT(change_protect_templates(&plan));
@@ -24,36 +53,30 @@ enum cli_exit change_make(struct change *change)
 	change_warn(&plan);
 	if (invocation->dry_run || change->result.count == 0)
 		return EXIT_OK;
-	TRY_EXIT(change_ask(invocation, &question));
+	TRY_EXIT(question_ask(invocation, &question));
+	plan.is_approved |= question.text != NULL && !invocation->yes;
 
-	if (change->kind->guard != NULL && change_is_guarded(invocation))
-		change->kind->guard(change);
-	return change->kind->send(change, CHANGE_COMMIT);
+	if (change->shown != NULL && change_needs_guard(&plan, attempt))
+		change_guard(&plan);
+	change->may_repeat =
+	    is_independent && attempt < CHANGE_ATTEMPTS_MAX && !plan.is_approved && !change->is_stepwise;
+	return change->send(change, CHANGE_COMMIT);
 }
 
-bool change_is_guarded(const struct invocation *invocation)
+enum cli_exit change_make(struct change *change)
 {
-	return change_asks_first(invocation) || invocation->checks[0] != NULL;
+	for (int attempt = 1;; attempt++) {
+		enum cli_exit status = change_attempt(change, attempt);
+		if (!change->has_conflict)
+			return status;
+		change->has_conflict = change->may_repeat = false;
+		*change->shown = NULL;
+	}
 }
 
 bool change_asks_first(const struct invocation *invocation)
 {
-	return terminal_has_person() && !invocation->yes && !invocation->dry_run && !invocation->json;
-}
-
-enum cli_exit change_ask(const struct invocation *invocation, const struct change_question *question)
-{
-	if (question->text == NULL || invocation->yes || invocation->dry_run)
-		return EXIT_OK;
-	if (!change_asks_first(invocation))
-		return question->refusal != NULL
-		           ? command_fail(EXIT_FAILED, "%s", question->refusal)
-		           : command_fail(EXIT_FAILED, "nothing was changed; pass --yes to answer this question: %s",
-		                          question->text);
-	if (terminal_confirm(question->text))
-		return EXIT_OK;
-	return question->advice != NULL ? command_fail(EXIT_FAILED, "nothing was changed; %s", question->advice)
-	                                : change_declined();
+	return question_has_person(invocation);
 }
 
 enum cli_exit change_declined(void)

@@ -8,6 +8,7 @@
 
 #include "api/control/control.h"
 #include "cli/common/command.h"
+#include "client/terminal/question.h"
 
 enum { CHANGE_BYTES_MAX = CONTROL_FRAME_BYTES_MAX - (1 << 20) /* for the files in one request */ };
 
@@ -15,13 +16,9 @@ struct change;
 
 enum change_step { CHANGE_PLAN, CHANGE_COMMIT };
 
-/* The daemon's methods differ in their fields, so each kind of request has a row with these operations. */
-struct change_kind {
-	/* Sends the request, as a dry run for the plan, and sets `result`. The plan also sets `planned_at`. */
-	enum cli_exit (*send)(struct change *change, enum change_step step);
-	/* Makes the request fail if somebody else has changed its files since the plan. NULL if it always does. */
-	void (*guard)(struct change *change);
-};
+/* Sends the request, as a dry run for the plan, and sets `result`. The plan also sets `planned_at`. The daemon's
+ * methods differ in their fields, so each kind of request has its own function. */
+typedef enum cli_exit change_sender(struct change *change, enum change_step step);
 
 struct change_result {
 	Etcfs__Control__PlannedChange **changes;
@@ -37,26 +34,23 @@ struct change_files {
 	size_t count;
 };
 
-struct change_question {
-	const char *text;    /* If it is NULL, there is nothing to ask. */
-	const char *refusal; /* The error for a script without --yes. If it is NULL, the error has the text. */
-	const char *advice;  /* It follows a "no", and may be NULL. */
-};
-
 struct change {
 	/* The change_of_…() functions set these. */
 	const struct invocation *invocation;
 	struct arena *arena;
-	const struct change_kind *kind;
+	change_sender *send;
 	void *request;
+	/* The request's field for the guard. If the command has filled it in, the request depends on that older state.
+	 * NULL if the request guards itself. */
+	Etcfs__Control__Shown **shown;
 	struct bytes path;
 	struct change_files files; /* The files to write. */
-	bool keeps_owners;         /* Existing files keep their owners and extended attributes. */
-	bool keeps_unknown;        /* Existing files keep all their attributes if the new version has none. */
+	bool keeps_owners;         /* COMPAT 0.8.0: Existing files keep their owners and extended attributes. */
+	bool keeps_unknown;        /* COMPAT 0.8.0: They keep all their attributes if the new version has none. */
 	bool goes_back;            /* The files are old versions, from the history or from a backup. */
 
 	/* The command may set these. */
-	enum cli_exit (*show)(const struct change *change, struct change_question *ret_question);
+	enum cli_exit (*show)(const struct change *change, struct question *ret_question);
 	void *context;
 	bool is_handwritten; /* The user has seen the files in an editor, so missing tags need no confirmation. */
 	struct change_files present; /* The present files, if the command has them and its user may not list them. */
@@ -67,6 +61,10 @@ struct change {
 	int64_t past_revision;     /* If it is set, `files` is empty, and the files come from this revision. */
 	bool is_stepwise;          /* The change needs several revisions. */
 	const char *why_unchecked; /* If it is set, `result` lacks a part of the change, so checks cannot run. */
+
+	/* For the commit. */
+	bool may_repeat;   /* Nobody has approved this particular plan, so a conflict leads to a new one. */
+	bool has_conflict; /* That has happened. */
 };
 
 /* The request must be complete, and is lent as long as the change is used. The owner of an apply's new files is the
@@ -80,16 +78,16 @@ struct change change_of_import(const struct invocation *invocation, Etcfs__Contr
 struct change change_of_restore(const struct invocation *invocation, Etcfs__Control__RestoreRequest *request,
                                 struct arena *arena);
 
-/* Afterwards, `result` describes what was committed, or in a dry run what would have been. */
+/* The commit changes exactly what was planned and checked. If somebody else has changed those files in the meantime, it
+ * fails after a question or a --check, and otherwise begins again with a new plan. Afterwards, `result` describes what
+ * was committed, or in a dry run what would have been. */
 enum cli_exit change_make(struct change *change) MUST_USE;
+/* For a sender: as client_ask(), but it notices a conflict that change_make() can resolve. */
+enum cli_exit change_send(struct change *change, const char *method, const ProtobufCMessage *request,
+                          struct arena *arena, void *ret_response) MUST_USE;
 
-/* Whether a person or a --check approves one particular plan. Any other script wants its files in place, whatever
- * somebody has saved a moment earlier. */
-bool change_is_guarded(const struct invocation *invocation);
 /* Whether somebody is there to confirm a change, and has not done so in advance. */
 bool change_asks_first(const struct invocation *invocation);
-/* Without --yes, a question that nobody can answer is a "no". */
-enum cli_exit change_ask(const struct invocation *invocation, const struct change_question *question) MUST_USE;
 /* Says that nothing was changed. */
 enum cli_exit change_declined(void);
 size_t change_count_removed(const struct change_result *result);
@@ -99,6 +97,3 @@ enum cli_exit change_find_revision(const struct invocation *invocation, struct a
                                    int64_t *ret_revision) MUST_USE;
 /* The condition that none of a request's files has changed since this revision. It is in the arena. */
 Etcfs__Control__Shown *change_unless_changed_since(int64_t revision, struct arena *arena);
-/* For a guard of a change in one revision: adds that condition, unless the command has set an earlier one. A --check
- * may have read any file below the path, so then none of them may have changed. */
-void change_guard(const struct change *change, Etcfs__Control__Shown **shown);

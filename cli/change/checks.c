@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/change/checks.h"
 
+#include <grp.h>
+#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -9,16 +11,34 @@
 #include "api/control/scope.h"
 #include "base/filename.h"
 #include "base/memory.h"
+#include "base/metadata.h"
 #include "base/proto.h"
 #include "base/visible.h"
+#include "cli/common/tree_client.h"
 #include "cli/service/followed.h"
 #include "client/node/client.h"
 #include "client/reload/checks.h"
 #include "client/reload/services.h"
+#include "store/object/sync_attr.h"
+
+#define CHECKS_OVERRIDE "pass '--check true' to skip the checks"
 
 bool change_knows_paths(const struct invocation *invocation)
 {
 	return geteuid() == 0 && !client_is_remote(invocation);
+}
+
+static enum cli_exit checks_refuse_unchecked(const char *what, const char *why)
+{
+	return command_fail(EXIT_FAILED, "nothing was changed, because %s cannot be checked: %s; " CHECKS_OVERRIDE,
+	                    what, why);
+}
+
+/* Tells the guard that a check may have read every file below this key. */
+static void checks_note_read(struct plan *plan, const char *key)
+{
+	plan->checked = arena_more(plan->change->arena, plan->checked, plan->checked_count, sizeof key);
+	plan->checked[plan->checked_count++] = synced_rest(plan->top, key) != NULL ? key : plan->top;
 }
 
 /* ---- what a check sees ---- */
@@ -44,6 +64,32 @@ static const char *place_find_path(const struct place *place, const char *key, s
 	return path;
 }
 
+/* Sync gives a file the owner that its key names, and no ACL. If it names none, the file keeps its present owner. */
+static void place_show_access(const struct place *place, const Etcfs__Control__ApplyFile *wanted,
+                              struct preview_file *shown, struct arena *arena)
+{
+	shown->mode = wanted->mode;
+	if (place->synced == NULL) {
+		shown->has_owner = true;
+		shown->uid = wanted->uid;
+		shown->gid = wanted->gid;
+		shown->acl = plan_find_xattr(wanted, BYTES_LITERAL(METADATA_ACL_ACCESS));
+		return;
+	}
+	struct bytes owner = plan_find_xattr(wanted, BYTES_LITERAL(SYNC_ATTR_OWNER));
+	if (bytes_have_prefix(owner, BYTES_LITERAL(SYNC_ATTR_TEMPLATE)))
+		owner = bytes_from(owner, strlen(SYNC_ATTR_TEMPLATE));
+	char *group_name = arena_dup_string(arena, owner);
+	const char *user_name = strsep(&group_name, ":");
+	const struct passwd *user = group_name != NULL ? getpwnam(user_name) : NULL;
+	const struct group *group = user != NULL ? getgrnam(group_name) : NULL;
+	shown->has_owner = group != NULL;
+	if (shown->has_owner) {
+		shown->uid = user->pw_uid;
+		shown->gid = group->gr_gid;
+	}
+}
+
 /* A hard link has the content of its other name, which is either in the request or an existing file. */
 static void place_show_content(const struct plan *plan, const struct place *place, const struct planned_file *file,
                                struct preview_file *shown)
@@ -52,7 +98,7 @@ static void place_show_content(const struct plan *plan, const struct place *plac
 	struct bytes other = proto_bytes(file->wanted->link_to);
 	const Etcfs__Control__ApplyFile *source =
 	    other.size != 0 ? plan_find_file(plan->change->files, other) : file->wanted;
-	shown->mode = file->wanted->mode;
+	place_show_access(place, file->wanted, shown, arena);
 	if (place->synced != NULL && file->form == PLANNED_RENDERED)
 		shown->content = file->rendered;
 	else if (source != NULL)
@@ -66,8 +112,10 @@ static enum cli_exit place_preview(const struct plan *plan, const struct place *
 {
 	for (struct planned_file *file = plan->files; file < plan->files + plan->count; file++) {
 		struct preview_file shown = {.path = place_find_path(place, file->key, plan->change->arena)};
-		if (shown.path == NULL || (place->synced != NULL && file->form == PLANNED_UNRENDERABLE))
+		if (shown.path == NULL)
 			continue;
+		if (place->synced != NULL && file->form == PLANNED_UNRENDERABLE)
+			return checks_refuse_unchecked(shown.path, "its template cannot be rendered on this machine");
 		TRY_EXIT(plan_load(plan, file));
 		if (file->wanted != NULL)
 			place_show_content(plan, place, file, &shown);
@@ -89,11 +137,15 @@ static enum cli_exit place_preview_mount(const struct plan *plan, struct preview
 
 /* ---- --check ---- */
 
-static enum cli_exit checks_run_given(const struct plan *plan)
+static enum cli_exit checks_run_given(struct plan *plan)
 {
 	struct arena *arena = plan->change->arena;
 	struct synced_list list;
 	struct problem problem;
+	if (plan->change->why_unchecked != NULL)
+		return checks_refuse_unchecked("this change", plan->change->why_unchecked);
+	plan->is_approved = true;
+	checks_note_read(plan, plan->top);
 	if (synced_read(arena, &list, &problem) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
 	struct preview *previews = arena_zero(arena, list.count + 1, sizeof *previews);
@@ -123,9 +175,43 @@ static enum cli_exit checks_run_given(const struct plan *plan)
 
 /* ---- the checks of this machine ---- */
 
-/* Files that fail already, perhaps by an unrelated local typo, say nothing about the change. It may be a revocation, so
- * it goes ahead: each machine still checks it before applying it. */
-static enum cli_exit checks_report(const struct place *place, struct shell_result result, struct shell_result before)
+/* Whether a line of the present content is missing from the new one. */
+static bool checks_loses_line(const struct plan *plan, struct planned_file *file)
+{
+	struct arena *arena = plan->change->arena;
+	struct bytes present;
+	if (file->now == NULL || !S_ISREG(file->now->mode) || plan_load(plan, file) != EXIT_OK ||
+	    tree_content(plan->change->invocation, proto_data(bytes_of_string(file->key)), 0, arena, &present) !=
+	        EXIT_OK)
+		return false;
+	const char *wanted = arena_format(arena, "\n%s\n", arena_dup_string(arena, proto_bytes(file->wanted->value)));
+	char *rest = arena_dup_string(arena, present);
+	for (const char *line; (line = strsep(&rest, "\n")) != NULL;)
+		if (line[0] != '\0' && strstr(wanted, arena_format(arena, "\n%s\n", line)) == NULL)
+			return true;
+	return false;
+}
+
+/* Whether each change that the place shows removes an account, an access file, or a line of one. */
+static bool checks_see_revocation(const struct plan *plan, const struct place *place)
+{
+	for (struct planned_file *file = plan->files; file < plan->files + plan->count; file++) {
+		const char *path = place_find_path(place, file->key, plan->change->arena);
+		if (path == NULL && place->synced != NULL) /* A service can follow links to other keys. */
+			continue;
+		bool is_access = place->synced == NULL
+		                     ? control_key_is_access(bytes_of_string(file->key))
+		                     : synced_is_users(place->synced) || control_access_of(path) != CONTROL_ACCESS_NONE;
+		if (!is_access || (file->wanted != NULL && !checks_loses_line(plan, file)))
+			return false;
+	}
+	return true;
+}
+
+/* A check that already fails says nothing about the change, because it may stop at its first error. But a revocation or
+ * a return to an old version must not wait for that to be fixed. Each machine still checks it before applying it. */
+static enum cli_exit checks_report(const struct plan *plan, const struct place *place, struct shell_result result,
+                                   struct shell_result before)
 {
 	AUTO_ARENA struct arena arena = {0};
 	char *rest = result.output != NULL ? arena_format(&arena, "%s", result.output) : NULL;
@@ -136,24 +222,34 @@ static enum cli_exit checks_report(const struct place *place, struct shell_resul
 		    EXIT_FAILED,
 		    "%s: %s, so nothing was changed; fix the error, or pass '--check true' to skip this path's checks",
 		    place->path, result.failure);
+	if (!plan->change->goes_back && !checks_see_revocation(plan, place))
+		return command_fail(
+		    EXIT_FAILED,
+		    "%s: %s, so nothing was changed. The checks already failed before this change; fix that "
+		    "error first, or " CHECKS_OVERRIDE,
+		    place->path, result.failure);
 	command_warn("%s. The checks for %s already failed on this machine before this change, so it is saved anyway; "
 	             "run 'etcfs rollout %s' to see whether machines apply it",
 	             result.failure, place->path, place->key);
 	return EXIT_OK;
 }
 
-static enum cli_exit checks_run_of_path(const struct plan *plan, const struct synced *synced)
+static enum cli_exit checks_run_of_path(struct plan *plan, const struct synced *synced)
 {
 	const struct place place = {synced->key, synced->path, synced};
 	struct preview preview = {0};
 	if (synced->mistake != NULL || checks_count(synced) == 0)
 		return EXIT_OK;
+	if (plan->change->why_unchecked != NULL && scope_overlaps(bytes_of_string(synced->key), plan->change->path))
+		return checks_refuse_unchecked(synced->path, plan->change->why_unchecked);
 	TRY_EXIT(place_preview(plan, &place, &preview));
 	if (preview.count == 0)
 		return EXIT_OK;
+	checks_note_read(plan, synced->key);
 	const struct shell_result result = checks_run(synced, &preview, plan->change->arena);
-	return result.failure == NULL ? EXIT_OK
-	                              : checks_report(&place, result, checks_run(synced, NULL, plan->change->arena));
+	return result.failure == NULL
+	           ? EXIT_OK
+	           : checks_report(plan, &place, result, checks_run(synced, NULL, plan->change->arena));
 }
 
 /* Whether a change is at or below a key that the service reads, or removes a directory above one. */
@@ -169,6 +265,7 @@ static bool checks_concern_service(const struct plan *plan, const struct local_s
 	for (const struct followed_key *read = followed.keys; read < followed.keys + followed.count; read++) {
 		if (!scope_overlaps(read->key, plan->change->path))
 			continue;
+		concerns |= plan->change->why_unchecked != NULL;
 		for (const struct planned_file *file = plan->files; file < plan->files + plan->count; file++)
 			concerns |= scope_holds(read->key, bytes_of_string(file->key)) ||
 			            (file->wanted == NULL && scope_holds(bytes_of_string(file->key), read->key));
@@ -177,28 +274,31 @@ static bool checks_concern_service(const struct plan *plan, const struct local_s
 	return concerns;
 }
 
-static enum cli_exit checks_run_of_service(const struct plan *plan, const struct local_service *service)
+static enum cli_exit checks_run_of_service(struct plan *plan, const struct local_service *service)
 {
 	struct arena *arena = plan->change->arena;
 	struct preview preview = {0};
 	if (service->checks[0] == NULL || !checks_concern_service(plan, service))
 		return EXIT_OK;
+	if (plan->change->why_unchecked != NULL)
+		return checks_refuse_unchecked(service->name, plan->change->why_unchecked);
 	TRY_EXIT(place_preview_mount(plan, &preview));
 	if (preview.count == 0)
 		return EXIT_OK;
+	checks_note_read(plan, service->key);
 	const struct shell_result result = services_check(service->checks, &preview, arena);
 	return result.failure == NULL ? EXIT_OK
-	                              : checks_report(&(struct place){.key = service->key, .path = service->name},
+	                              : checks_report(plan, &(struct place){.key = service->key, .path = service->name},
 	                                              result, services_check(service->checks, NULL, arena));
 }
 
-static enum cli_exit checks_run_of_machine(const struct plan *plan)
+static enum cli_exit checks_run_of_machine(struct plan *plan)
 {
 	const struct local_services services = services_list(plan->change->arena);
 	struct synced_list paths;
 	struct problem problem;
 	if (synced_read(plan->change->arena, &paths, &problem) != ERR_OK)
-		paths.count = 0;
+		return checks_refuse_unchecked("this change", problem.text);
 	for (size_t at = 0; at < paths.count; at++)
 		TRY_EXIT(checks_run_of_path(plan, &paths.all[at]));
 	for (size_t at = 0; at < services.count; at++)
@@ -206,22 +306,15 @@ static enum cli_exit checks_run_of_machine(const struct plan *plan)
 	return EXIT_OK;
 }
 
-enum cli_exit change_run_checks(const struct plan *plan)
+enum cli_exit change_run_checks(struct plan *plan)
 {
-	const struct invocation *invocation = plan->change->invocation;
-	const char *why_unchecked = plan->change->why_unchecked;
-	if (why_unchecked != NULL && invocation->checks[0] != NULL)
-		return command_fail(EXIT_FAILED,
-		                    "cannot run --check, because %s; choose a smaller directory, or omit the option",
-		                    why_unchecked);
+	const char *const *given = plan->change->invocation->checks;
+	bool is_overridden = given[0] != NULL && strcmp(given[0], "true") == 0 && given[1] == NULL;
+	if (given[0] != NULL && !is_overridden)
+		TRY_EXIT(checks_run_given(plan));
+	else if (given[0] == NULL && plan->count != 0 && change_knows_paths(plan->change->invocation))
+		TRY_EXIT(checks_run_of_machine(plan));
 	if (plan->change->is_stepwise)
 		command_warn("the changes need several revisions, so services may see some of them before the others");
-	if (why_unchecked != NULL) {
-		command_warn("the changes are not checked, because %s", why_unchecked);
-		return EXIT_OK;
-	}
-	if (invocation->checks[0] != NULL)
-		return checks_run_given(plan);
-	return plan->count == 0 || invocation->dry_run || !change_knows_paths(invocation) ? EXIT_OK
-	                                                                                  : checks_run_of_machine(plan);
+	return EXIT_OK;
 }

@@ -7,6 +7,7 @@
 
 #include "api/control/scope.h"
 #include "base/proto.h"
+#include "cli/change/former.h"
 #include "cli/common/tree_client.h"
 #include "cli/local/local.h"
 
@@ -80,26 +81,28 @@ static enum cli_exit plan_fetch(const struct plan *plan, const char *when, struc
 	return EXIT_OK;
 }
 
-/* Returns the file as it will be stored, or NULL if the request does not say. A directory that exists only through its
- * keys has no attributes, so a listing lacks it. */
+/* Returns the file as it will be stored, or NULL if that is unknown. A directory that exists only through its keys has
+ * no attributes, so a listing lacks it. */
 static Etcfs__Control__ApplyFile *plan_find_wanted(const struct change *change, struct change_files files,
-                                                   struct bytes name, const Etcfs__Control__ApplyFile *now)
+                                                   const Etcfs__Control__PlannedChange *one,
+                                                   const Etcfs__Control__ApplyFile *now)
 {
 	const Etcfs__Control__ApplyFile bare = {.base = PROTO_BASE(etcfs__control__apply_file),
 	                                        .mode = PLAN_BARE_DIRECTORY_MODE};
-	const Etcfs__Control__ApplyFile *found = plan_find_file(files, name);
-	if (found == NULL && scope_trim(name).size == name.size)
+	struct bytes name = plan_name_of(change->path, proto_bytes(one->key));
+	const Etcfs__Control__ApplyFile *found = plan_find_file(files, name), *result = one->result;
+	if (found == NULL && result == NULL && scope_trim(name).size == name.size)
 		return NULL;
 	Etcfs__Control__ApplyFile *wanted = plan_copy(found ?: &bare, change->arena);
-	bool keeps_all = wanted->bare && change->keeps_unknown;
-	if (now != NULL && keeps_all)
-		wanted->mode = now->mode;
-	if (now != NULL && (keeps_all || change->keeps_owners)) {
-		wanted->uid = now->uid;
-		wanted->gid = now->gid;
-		wanted->xattrs = now->xattrs;
-		wanted->n_xattrs = now->n_xattrs;
+	if (result == NULL) {
+		former_predict(change, now, wanted);
+		return wanted;
 	}
+	wanted->mode = result->mode;
+	wanted->uid = result->uid;
+	wanted->gid = result->gid;
+	wanted->xattrs = result->xattrs;
+	wanted->n_xattrs = result->n_xattrs;
 	return wanted;
 }
 
@@ -112,17 +115,19 @@ enum cli_exit plan_read(const struct change *change, struct plan *ret_plan)
 	                    .files = arena_zero(arena, change->result.count + 1, sizeof *plan.files)};
 	if (present.count == 0)
 		TRY_EXIT(plan_fetch(&plan, NULL, &present));
-	if (change->past_revision != 0)
+	if (change->past_revision != 0 && former_has_planned(change))
 		TRY_EXIT(plan_fetch(&plan, arena_format(arena, "%" PRId64, change->past_revision), &future));
 	for (size_t at = 0; at < change->result.count; at++) {
-		struct bytes key = proto_bytes(change->result.changes[at]->key);
+		const Etcfs__Control__PlannedChange one = *change->result.changes[at];
+		struct bytes key = proto_bytes(one.key);
+		change->result.changes[at]->result = NULL;
 		if (!scope_holds(change->path, key)) /* It is a missing directory above the path. */
 			continue;
 		struct planned_file file = {.key = arena_dup_string(arena, scope_trim(key))};
-		bool is_removed = change->result.changes[at]->kind == ETCFS__CONTROL__PLANNED_KIND__removed;
+		bool is_removed = one.kind == ETCFS__CONTROL__PLANNED_KIND__removed;
 		if (!is_removed) {
 			file.now = plan_find_file(present, plan_name_of(change->path, key));
-			file.wanted = plan_find_wanted(change, future, plan_name_of(change->path, key), file.now);
+			file.wanted = plan_find_wanted(change, future, &one, file.now);
 		}
 		if (is_removed || file.wanted != NULL)
 			plan.files[plan.count++] = file;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The daemon's plan has only keys. This adds each file's present and future version, which the protections compare. */
+/* The daemon's plan has each file's key and resulting attributes. This adds the new content and the present attributes,
+ * for the protections to compare. */
 #pragma once
 
 #include "cli/change/change.h"
@@ -20,9 +21,14 @@ struct plan {
 	const char *top; /* the path, without a slash at its end */
 	struct planned_file *files;
 	size_t count;
+	/* The protections set these, for the guard. */
+	bool is_approved;     /* A person or a --check has approved this particular plan. */
+	const char **checked; /* The keys, without a slash at their end, below which a check may have read any file. */
+	size_t checked_count;
 };
 
-/* The cost follows the number of changes, not the size of the tree. Everything is in the change's arena. */
+/* The cost follows the number of changes, not the size of the tree. Everything is in the change's arena. It takes
+ * the attributes out of change->result, because the commands' JSON does not have them. */
 enum cli_exit plan_read(const struct change *change, struct plan *ret_plan) MUST_USE;
 /* Fetches the future content of a file, if it has to come from the history. */
 enum cli_exit plan_load(const struct plan *plan, struct planned_file *file) MUST_USE;

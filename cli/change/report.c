@@ -65,8 +65,7 @@ enum cli_exit change_check_destination(const struct invocation *invocation)
 {
 	if (!invocation->remove || invocation->to != NULL)
 		return EXIT_OK;
-	return command_fail(EXIT_USAGE,
-	                    "--delete requires --to; to replace all files in the cluster, pass '--to /'");
+	return command_fail(EXIT_USAGE, "--delete requires --to; to replace all files in the cluster, pass '--to /'");
 }
 
 enum cli_exit change_check_source(const struct invocation *invocation, uint64_t file_count)

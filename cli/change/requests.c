@@ -1,18 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The kinds of requests that change files, and their guards against concurrent changes. */
+/* The kinds of requests that change files. */
 #include <inttypes.h>
 #include <unistd.h>
 
-#include "api/control/scope.h"
 #include "base/proto.h"
 #include "cli/change/change.h"
+#include "cli/change/former.h"
 #include "client/node/client.h"
 
 /* All responses have these fields, under the same names. */
 #define RESULT_OF(answer, kept)                                                                                        \
 	((struct change_result){(answer)->changes, (answer)->n_changes, (answer)->revision, (kept), &(answer)->base})
-#define CHANGE_OF(row, asked)                                                                                          \
-	.invocation = invocation, .arena = arena, .kind = &(row), .request = (asked), .path = proto_bytes((asked)->path)
+#define CHANGE_OF(sender, asked)                                                                                       \
+	.invocation = invocation, .arena = arena, .send = (sender), .request = (asked),                                \
+	.path = proto_bytes((asked)->path)
 
 Etcfs__Control__Shown *change_unless_changed_since(int64_t revision, struct arena *arena)
 {
@@ -31,15 +32,12 @@ enum cli_exit change_find_revision(const struct invocation *invocation, struct a
 	return EXIT_OK;
 }
 
-void change_guard(const struct change *change, Etcfs__Control__Shown **shown)
+enum cli_exit change_send(struct change *change, const char *method, const ProtobufCMessage *request,
+                          struct arena *arena, void *ret_response)
 {
-	struct arena *arena = change->arena;
-	Etcfs__Control__Shown *guard = *shown = *shown ?: change_unless_changed_since(change->planned_at, arena);
-	if (change->invocation->checks[0] == NULL)
-		return;
-	const char *directory = arena_format(arena, "%s/", arena_dup_string(arena, scope_trim(change->path)));
-	guard->directories = arena_more(arena, guard->directories, guard->n_directories, sizeof *guard->directories);
-	guard->directories[guard->n_directories++] = proto_data(bytes_of_string(directory));
+	if (change->may_repeat)
+		return client_attempt(change->invocation, method, request, arena, ret_response, &change->has_conflict);
+	return client_ask(change->invocation, method, request, arena, ret_response);
 }
 
 /* ---- apply and amend ---- */
@@ -47,7 +45,7 @@ void change_guard(const struct change *change, Etcfs__Control__Shown **shown)
 static enum cli_exit request_send_files(struct change *change, const char *method)
 {
 	const Etcfs__Control__ApplyResponse *response;
-	TRY_EXIT(client_ask(change->invocation, method, change->request, change->arena, &response));
+	TRY_EXIT(change_send(change, method, change->request, change->arena, &response));
 	change->result = RESULT_OF(response, 0);
 	change->planned_at = response->at_revision;
 	return EXIT_OK;
@@ -55,24 +53,23 @@ static enum cli_exit request_send_files(struct change *change, const char *metho
 
 static enum cli_exit apply_send(struct change *change, enum change_step step)
 {
-	((Etcfs__Control__ApplyRequest *)change->request)->dry_run = step == CHANGE_PLAN;
-	return request_send_files(change, "apply");
-}
-
-static void apply_guard(struct change *change)
-{
 	Etcfs__Control__ApplyRequest *request = change->request;
-	change_guard(change, &request->shown);
+	request->dry_run = step == CHANGE_PLAN;
+	TRY_EXIT(request_send_files(change, "apply"));
+	if (step == CHANGE_COMMIT || request->archive || !former_has_planned(change))
+		return EXIT_OK;
+	TRY_EXIT(former_limit_modes(change, request));
+	return request_send_files(change, "apply");
 }
 
 struct change change_of_apply(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request,
                               struct arena *arena)
 {
-	static const struct change_kind kind = {apply_send, apply_guard};
 	request->uid = geteuid();
 	request->gid = getegid();
-	return (struct change){CHANGE_OF(kind, request), .files = {request->files, request->n_files},
-	                       .keeps_owners = !request->archive};
+	return (struct change){CHANGE_OF(apply_send, request),
+	                       .shown = request->base_revision == 0 ? &request->shown : NULL,
+	                       .files = {request->files, request->n_files}, .keeps_owners = !request->archive};
 }
 
 static enum cli_exit amend_send(struct change *change, enum change_step step)
@@ -91,8 +88,7 @@ static enum cli_exit amend_send(struct change *change, enum change_step step)
 struct change change_of_amend(const struct invocation *invocation, Etcfs__Control__AmendRequest *request,
                               struct arena *arena)
 {
-	static const struct change_kind kind = {amend_send, NULL};
-	return (struct change){CHANGE_OF(kind, request), .files = {request->files, request->n_files}};
+	return (struct change){CHANGE_OF(amend_send, request), .files = {request->files, request->n_files}};
 }
 
 /* ---- import ---- */
@@ -102,27 +98,18 @@ static enum cli_exit import_send(struct change *change, enum change_step step)
 	Etcfs__Control__ImportRequest *request = change->request;
 	const Etcfs__Control__ImportResponse *response;
 	request->dry_run = step == CHANGE_PLAN;
-	TRY_EXIT(client_ask(change->invocation, "import", &request->base, change->arena, &response));
+	TRY_EXIT(change_send(change, "import", &request->base, change->arena, &response));
 	change->result = RESULT_OF(response, response->kept_owners);
 	change->planned_at = response->at_revision;
 	return EXIT_OK;
 }
 
-/* With `seen_revision`, files that somebody adds in the meantime stay. */
-static void import_guard(struct change *change)
-{
-	Etcfs__Control__ImportRequest *request = change->request;
-	change_guard(change, &request->shown);
-	if (request->remove && request->seen_revision == 0)
-		request->seen_revision = change->planned_at;
-}
-
 struct change change_of_import(const struct invocation *invocation, Etcfs__Control__ImportRequest *request,
                                struct arena *arena)
 {
-	static const struct change_kind kind = {import_send, import_guard};
-	return (struct change){CHANGE_OF(kind, request), .files = {request->files, request->n_files},
-	                       .keeps_unknown = request->keeps_attributes, .goes_back = true};
+	return (struct change){CHANGE_OF(import_send, request), .shown = &request->shown,
+	                       .files = {request->files, request->n_files}, .keeps_unknown = request->keeps_attributes,
+	                       .goes_back = true};
 }
 
 /* ---- restore ---- */
@@ -134,23 +121,17 @@ static enum cli_exit restore_send(struct change *change, enum change_step step)
 	Etcfs__Control__RestoreRequest *request = change->request;
 	const Etcfs__Control__RestoreResponse *response;
 	request->dry_run = step == CHANGE_PLAN;
-	if (step == CHANGE_PLAN && change_is_guarded(change->invocation))
+	if (step == CHANGE_PLAN)
 		TRY_EXIT(change_find_revision(change->invocation, change->arena, &change->planned_at));
-	TRY_EXIT(client_ask(change->invocation, "restore", &request->base, change->arena, &response));
+	TRY_EXIT(change_send(change, "restore", &request->base, change->arena, &response));
 	change->result = RESULT_OF(response, response->kept_owners);
 	change->past_revision = response->at_revision;
 	request->when = arena_format(change->arena, "%" PRId64, response->at_revision);
 	return EXIT_OK;
 }
 
-static void restore_guard(struct change *change)
-{
-	change_guard(change, &((Etcfs__Control__RestoreRequest *)change->request)->shown);
-}
-
 struct change change_of_restore(const struct invocation *invocation, Etcfs__Control__RestoreRequest *request,
                                 struct arena *arena)
 {
-	static const struct change_kind kind = {restore_send, restore_guard};
-	return (struct change){CHANGE_OF(kind, request), .goes_back = true};
+	return (struct change){CHANGE_OF(restore_send, request), .shown = &request->shown, .goes_back = true};
 }

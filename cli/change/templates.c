@@ -37,8 +37,7 @@ static enum cli_exit templates_render(const struct change *change, struct planne
 		return command_fail(EXIT_FAILED, "nothing was changed, because the template %s is invalid: %s",
 		                    file->key, problem.text);
 	if (err != ERR_OK && change_knows_paths(change->invocation))
-		command_warn("the template %s cannot be rendered here, so it was not checked: %s", file->key,
-		             problem.text);
+		command_warn("the template %s cannot be rendered here: %s", file->key, problem.text);
 	if (mistake.text != NULL && mistake.is_refused)
 		return command_fail(EXIT_FAILED, "nothing was changed, because the template %s has a mistake: %s",
 		                    file->key, mistake.text);
@@ -47,11 +46,10 @@ static enum cli_exit templates_render(const struct change *change, struct planne
 	return EXIT_OK;
 }
 
-enum cli_exit change_protect_templates(const struct plan *plan)
+enum cli_exit change_protect_templates(struct plan *plan)
 {
 	const struct change *change = plan->change;
-	struct change_question question = {.refusal =
-	                                       "nothing was changed; pass --yes to remove the template's tags anyway"};
+	struct question question = {.refusal = "nothing was changed; pass --yes to remove the template's tags anyway"};
 	for (struct planned_file *file = plan->files; file < plan->files + plan->count; file++) {
 		struct bytes stored = BYTES_NONE;
 		if (!file_is_template(file->now) && !file_is_template(file->wanted))
@@ -69,5 +67,6 @@ enum cli_exit change_protect_templates(const struct plan *plan)
 		             file->key);
 		question.text = change->is_handwritten ? NULL : "Continue?";
 	}
-	return change_ask(change->invocation, &question);
+	plan->is_approved |= question.text != NULL && !change->invocation->yes;
+	return question_ask(change->invocation, &question);
 }

@@ -17,10 +17,7 @@ static void warn_of_readers(const struct change *change, const struct planned_fi
 	if (readers == NULL)
 		return;
 	uint32_t before = file->now->mode & ALLPERMS, after = file->wanted->mode & ALLPERMS;
-	const char *modes = arena_format(change->arena, " (mode %03o to %03o)%s", before, after,
-	                                 change->keeps_owners && !change->is_handwritten
-	                                     ? "; --keep-modes leaves the modes of existing files as they are"
-	                                     : "");
+	const char *modes = arena_format(change->arena, " (mode %03o to %03o)", before, after);
 	command_warn("%s becomes readable by %s%s", file->key[0] != '\0' ? file->key : "/", readers,
 	             before != after ? modes : "");
 }

@@ -46,7 +46,9 @@ OPTION(OPT_TO, .name = "--to", .argument = "PATH", .type = ARG_PATH_TO_CHANGE, F
 OPTION(OPT_DELETE, .name = "--delete", FIELD(remove),
        .help = "delete files in the destination that are not in DIR")
 OPTION(OPT_WITH_SECRETS, .name = "--with-secrets", FIELD(with_secrets),
-       .help = "also copy the cluster's private keys and SSH host keys")
+       .help = "also copy the cluster's private keys, SSH host keys and .git")
+OPTION(OPT_GIT_SECRETS, .name = "--with-secrets", FIELD(with_secrets),
+       .help = "with --git, also export private files")
 OPTION(OPT_ARCHIVE, .name = "--archive", .short_name = 'a', FIELD(archive),
        .help = "preserve owners, times, attributes and hard links")
 OPTION(OPT_KEEP_MODES, .name = "--keep-modes", FIELD(keep_modes),

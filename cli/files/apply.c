@@ -12,8 +12,8 @@
 #include "cli/local/local.h"
 #include "client/node/client.h"
 
-/* The modes are put into the request, so that older daemons keep them too. If somebody then makes a file private before
- * the request arrives, it must fail instead of reverting that. */
+/* The present modes are put into the request. If somebody changes one before the request arrives, it must fail instead
+ * of reverting that. */
 static enum cli_exit apply_keep_modes(const struct invocation *invocation, Etcfs__Control__ApplyRequest *request,
                                       struct arena *arena)
 {
@@ -30,11 +30,11 @@ static enum cli_exit apply_keep_modes(const struct invocation *invocation, Etcfs
 	return EXIT_OK;
 }
 
-static enum cli_exit apply_show(const struct change *change, struct change_question *ret_question)
+static enum cli_exit apply_show(const struct change *change, struct question *ret_question)
 {
 	const struct change_result *plan = &change->result;
 	ret_question->text = change_question_of_copy(change, plan->count, change_count_removed(plan), "Apply them?");
-	if (ret_question->text != NULL && change_asks_first(change->invocation))
+	if (ret_question->text != NULL && question_has_person(change->invocation))
 		change_print(plan->changes, plan->count, change->arena);
 	return EXIT_OK;
 }
@@ -109,17 +109,18 @@ const struct command cmd_apply = {
             "Files, directories and symbolic links that differ are written in one revision, or not at all.\n"
             "DIR can also be a single file. For a tree that is too large for one revision, use etcfs import.\n"
             "\n"
-            "Files get their local mode, with a warning if that gives one more readers. git stores no modes,\n"
-            "so pass --keep-modes for a checkout. Existing files keep their owner and extended attributes.\n"
-            "New files belong to you, or to root if you are a remote administrator, and to the group of a\n"
-            "setgid directory. --archive preserves everything that cp -a does instead: owners, modes, times,\n"
-            "ACLs, extended attributes, hard links, special files.\n"
+            "An existing file or directory keeps its owner and extended attributes, and gains no reader or\n"
+            "writer: its local mode can only close it, and decides whether it is executable. A new one has\n"
+            "its local mode, limited by the default ACL, and without write access for the group or others.\n"
+            "It belongs to you, or to root if you are a remote administrator, and to the group of a setgid\n"
+            "directory. --archive preserves everything that cp -a does instead: owners, modes, times, ACLs,\n"
+            "extended attributes, hard links, special files.\n"
             "\n"
             "It asks first if files would be deleted or --to is missing; in a script, pass --yes. --delete\n"
             "requires --to, and refuses a DIR without files. See COPYING TREES in etcfs(1).\n"
             "\n"
             "Examples\n"
             "  etcfs apply --to /nginx ./nginx\n"
-            "  etcfs apply --delete --keep-modes --dry-run --to /nginx ./nginx\n"
+            "  etcfs apply --delete --dry-run --to /nginx ./nginx\n"
             "  etcfs apply --archive --to /host /backup/host\n",
 };

@@ -10,6 +10,7 @@
  * Any user can put a key that is too deep or too long for the copy. Such a key is left out, and stays as it is.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -19,6 +20,7 @@
 #include "base/file.h"
 #include "base/filename.h"
 #include "base/proto.h"
+#include "base/temporary_name.h"
 #include "cli/change/report.h"
 #include "cli/change/templates.h"
 #include "cli/common/message.h"
@@ -161,7 +163,9 @@ static enum cli_exit edit_look(struct edit *edit)
 {
 	const struct tree_listing *listing = &edit->listing;
 	const char *word = edit->invocation->arguments[0];
-	edit->mode = S_IFREG | 0644;
+	mode_t mask = umask(0);
+	umask(mask);
+	edit->mode = S_IFREG | (0644 & ~mask);
 	if (listing->count == 0 && word[strlen(word) - 1] == '/')
 		return command_fail(EXIT_NOT_FOUND, "cannot edit %s: no such directory", word);
 	if (listing->count == 0)
@@ -267,14 +271,44 @@ static enum cli_exit edit_preview_templates(const struct edit *edit, const Etcfs
 	return status;
 }
 
+/* Editors leave backups and swap files beside the files. Those that the cluster already has are ordinary files. */
+static void edit_skip_backups(const struct edit *edit, Etcfs__Control__ApplyRequest *request)
+{
+	size_t kept = 1;
+	for (size_t at = 1; at < request->n_files; at++) {
+		Etcfs__Control__ApplyFile *file = request->files[at];
+		struct bytes name = proto_bytes(file->name);
+		const char *key = arena_format(edit->arena, "%s/%s", arena_dup_string(edit->arena, edit->path),
+		                               arena_dup_string(edit->arena, name));
+		if (!S_ISDIR(file->mode) && temporary_name_is(strrchr(key, '/') + 1, TEMPORARY_OF_EDIT) &&
+		    tree_find(&edit->listing, bytes_of_string(key)) == NULL)
+			command_note("%s was not saved, because it is an editor's backup", edit_show(edit, name));
+		else
+			request->files[kept++] = file;
+	}
+	request->n_files = kept;
+}
+
+/* The copy of a missing file is empty, and has this time until the editor saves it. */
+static const struct timespec edit_unsaved_times[2] = {{.tv_nsec = UTIME_OMIT}, {0}};
+
+static bool edit_is_unsaved(const struct edit *edit)
+{
+	struct stat copy;
+	return edit->listing.count == 0 && lstat(edit->copy, &copy) == 0 && copy.st_size == 0 && copy.st_mtime == 0;
+}
+
 static enum cli_exit edit_apply(const struct edit *edit)
 {
 	Etcfs__Control__ApplyRequest request = ETCFS__CONTROL__APPLY_REQUEST__INIT;
-	enum cli_exit status = local_read(edit->copy, edit->arena, &request);
-	if (status == EXIT_OK)
-		status = edit_keep_omitted(edit, &request);
-	if (status != EXIT_OK)
-		return status;
+	if (edit_is_unsaved(edit)) {
+		const Etcfs__Control__ApplyResponse nothing = ETCFS__CONTROL__APPLY_RESPONSE__INIT;
+		change_print_applied(edit->invocation, &nothing, edit->arena);
+		return EXIT_OK;
+	}
+	TRY_EXIT(local_read(edit->copy, edit->arena, &request));
+	edit_skip_backups(edit, &request);
+	TRY_EXIT(edit_keep_omitted(edit, &request));
 	if (!edit->is_directory && (request.n_files != 1 || !S_ISREG(request.files[0]->mode)))
 		return command_fail(EXIT_FAILED, "cannot save the edit: %s is no longer a regular file", edit->copy);
 	if (!edit->is_directory)
@@ -294,6 +328,9 @@ static enum cli_exit edit_apply(const struct edit *edit)
 static enum cli_exit edit_in_folder(struct edit *edit)
 {
 	enum cli_exit written = edit_write(edit), status = written;
+	if (status == EXIT_OK && edit->listing.count == 0 &&
+	    utimensat(AT_FDCWD, edit->copy, edit_unsaved_times, 0) != 0)
+		status = edit_fail(edit, edit->copy);
 	if (status == EXIT_OK)
 		status = edit_wait_for_editor(edit);
 	if (status == EXIT_OK)
@@ -331,8 +368,9 @@ const struct command cmd_edit = {
     .options = {OPT_TIMEOUT, OPT_CHECK, OPT_MESSAGE},
     .run = command_edit,
     .help = "Opens a temporary copy of a file or directory in your editor ($VISUAL, $EDITOR or vi), and\n"
-            "saves all your changes in one revision when the editor exits. Files keep their mode and owner,\n"
-            "and a missing file is created. In a directory, your editor's backup files are saved too.\n"
+            "saves all your changes in one revision when the editor exits. Files keep their mode and owner.\n"
+            "A missing file is created if you save it, with mode 644, limited by your umask and the default\n"
+            "ACL. In a directory, your editor's backup files are left out.\n"
             "\n"
             "If the editor fails, or someone else changes the same files in the meantime, nothing is saved,\n"
             "and etcfs tells you where to find your copy. See PRIVATE COPIES in etcfs(1).\n"

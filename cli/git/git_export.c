@@ -4,6 +4,7 @@
  *  1. A commit has the files that `etcfs export --at` writes for its revision, without leased keys and without what git
  *     cannot store. The rollout plans are only exported if the path names them. Paths are those on a mount of the
  *     whole tree.
+ *     Without --with-secrets, it also lacks the files that not every user may read, at its revision or at the newest.
  *  2. The trailers of the last commit say where to continue. The progress file only saves work.
  *  3. If the history does not continue from there, one commit replaces the whole tree and says so.
  *
@@ -16,6 +17,7 @@
 #include <search.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "api/control/scope.h"
@@ -25,6 +27,7 @@
 #include "base/memory.h"
 #include "base/proto.h"
 #include "base/visible.h"
+#include "cli/change/readers.h"
 #include "cli/common/progress.h"
 #include "cli/git/git_commit.h"
 #include "cli/git/git_directory.h"
@@ -46,6 +49,8 @@ struct export_key {
 	bool is_prefix;     /* only in a search: it equals every key that begins with it */
 	bool is_stored;     /* the last commit may have the file */
 	bool is_shadowed;   /* there are keys below it, so the file has another name: base/filename.h */
+	bool is_private;    /* by its own permissions; kept up to date only for a directory */
+	bool is_reported;   /* the user knows that it is left out */
 	int64_t written_at; /* the last revision for which it was read */
 };
 
@@ -56,7 +61,11 @@ struct git_export {
 	struct git_position tip;      /* of the branch's last commit */
 	struct git_position position; /* all changes up to it are exported */
 	struct git_position newest;
-	void *keys; /* a tree of tsearch(3) */
+	void *keys;         /* a tree of tsearch(3) */
+	void *private_keys; /* the same for those that are private at the newest revision, also above the path */
+	struct bytes
+	    *withheld; /* private files that a run without --with-secrets has left out; the next commit adds them */
+	size_t withheld_count;
 	bool continues_branch;
 	const char **obsolete; /* the paths that an earlier release may have stored; the next commit deletes them */
 	size_t obsolete_count;
@@ -81,11 +90,11 @@ static struct export_key *export_key_find(struct git_export *export, struct expo
 	return found != NULL ? *found : NULL;
 }
 
-static struct export_key *export_key_add(struct git_export *export, struct bytes key)
+static struct export_key *export_key_add(void **keys, struct bytes key)
 {
 	struct export_key *known = memory_new(sizeof *known + key.size);
 	known->key = bytes_of(memcpy(known + 1, key.data, key.size), key.size);
-	check(tsearch(known, &export->keys, export_key_order) != NULL);
+	check(tsearch(known, keys, export_key_order) != NULL);
 	return known;
 }
 
@@ -142,6 +151,77 @@ static enum err export_check(struct git_export *export, const struct git_positio
 	return strcmp(git_position_of(page->revision, page->time).time, position->time) == 0 ? ERR_OK : ERR_COMPACTED;
 }
 
+/* ---- private files ---- */
+
+/* Whether its mode or its ACL keeps anybody out who could read it in a clone. */
+static bool export_entry_is_private(const Etcfs__Control__TreeEntry *entry)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct permissions cloned = PERMISSIONS_OF(entry);
+	cloned.mode |= S_IRWXG | S_IRWXO;
+	cloned.xattr_count = 0;
+	return readers_gained(&PERMISSIONS_OF(entry), &cloned, &arena) != NULL;
+}
+
+static enum err export_learn_listed(struct git_export *export, Etcfs__Control__TreeRequest request, struct arena *arena)
+{
+	const Etcfs__Control__TreeResponse *page;
+	do {
+		TRY(client_try(&export->invocation, "tree", &request.base, arena, &page));
+		for (size_t at = 0; at < page->n_entries; at++) {
+			request.after = page->entries[at]->key;
+			if (export_entry_is_private(page->entries[at]))
+				export_key_add(&export->private_keys, proto_bytes(request.after));
+		}
+	} while (page->more);
+	return ERR_OK;
+}
+
+/* A secret is often written first and made private afterwards, so the newest permissions also apply to old versions. */
+static enum err export_learn_private(struct git_export *export)
+{
+	AUTO_ARENA struct arena arena = {0};
+	Etcfs__Control__TreeRequest request = {.base = PROTO_BASE(etcfs__control__tree_request),
+	                                       .path = proto_data(export->path),
+	                                       .when = arena_format(&arena, "%" PRId64, export->newest.revision)};
+	tdestroy(export->private_keys, free);
+	export->private_keys = NULL;
+	TRY(export_learn_listed(export, request, &arena));
+	for (size_t size = 0; size < export->path.size; size++) {
+		if (export->path.data[size] != '/')
+			continue;
+		request.after = request.path = proto_data(bytes_of(export->path.data, size));
+		request.until = proto_data(bytes_of(export->path.data, size + 1));
+		TRY(export_learn_listed(export, request, &arena));
+	}
+	return ERR_OK;
+}
+
+/* Whether the file or a directory above it is private, at the export's position or at the newest revision. */
+static bool export_is_private(struct git_export *export, struct bytes key)
+{
+	for (size_t size = 1; size <= key.size; size++) {
+		const struct export_key part = {.key = bytes_of(key.data, size)};
+		if (size != key.size && key.data[size - 1] != '/')
+			continue;
+		const struct export_key *known = export_key_find(export, part);
+		if ((known != NULL && known->is_private) ||
+		    tfind(&part, &export->private_keys, export_key_order) != NULL)
+			return true;
+	}
+	return false;
+}
+
+static void export_report_private(struct export_key *file, struct arena *arena)
+{
+	if (!file->is_reported)
+		fprintf(stderr, "left out  %s: it is private; use --with-secrets to export it anyway\n",
+		        visible_line(file->key, arena));
+	file->is_reported = true;
+}
+
+/* ---- commits ---- */
+
 static enum err export_add_file(struct git_export *export, struct git_commit *commit,
                                 const Etcfs__Control__TreeEntry *entry, int64_t revision)
 {
@@ -155,6 +235,11 @@ static enum err export_add_file(struct git_export *export, struct git_commit *co
 	file->is_stored = false;
 	if (entry->leased || entry->too_old)
 		return ERR_OK;
+	file->is_private = export_entry_is_private(entry);
+	if (!export->invocation.with_secrets && export_is_private(export, file->key)) {
+		export_report_private(file, &arena);
+		return ERR_OK;
+	}
 	TRY(client_try(&export->invocation, "get", &request.base, &arena, &response));
 	file->is_stored =
 	    git_commit_add(commit, export_name(file, &arena), entry->mode, proto_bytes(response->record->value));
@@ -198,7 +283,9 @@ static enum err export_list(struct git_export *export, int64_t revision, struct 
 			request.after = entry->key;
 			if (export_omits(export, proto_bytes(entry->key)))
 				continue;
-			export_key_add(export, proto_bytes(entry->key))->is_stored = !entry->leased;
+			struct export_key *known = export_key_add(&export->keys, proto_bytes(entry->key));
+			known->is_stored = !entry->leased;
+			known->is_private = export_entry_is_private(entry);
 			if (!export_is_file(proto_bytes(entry->key)))
 				continue;
 			tree.entries = arena_more(arena, tree.entries, tree.n_entries, sizeof(void *));
@@ -220,6 +307,19 @@ static void export_add_obsolete(struct git_export *export, const char *name)
 	export->obsolete[export->obsolete_count++] = arena_format(export->arena, "%s", name);
 }
 
+/* The last run may have had the other setting of --with-secrets, and a file may have become private since. */
+static void export_resume_private(struct git_export *export, struct export_key *file, const char *name)
+{
+	if (export->invocation.with_secrets) {
+		export->withheld =
+		    arena_more(export->arena, export->withheld, export->withheld_count, sizeof file->key);
+		export->withheld[export->withheld_count++] = arena_dup(export->arena, file->key);
+		return;
+	}
+	export_add_obsolete(export, name);
+	file->is_stored = false;
+}
+
 /* Continues from the last commit. */
 static enum err export_resume(struct git_export *export, int64_t revision, struct arena *arena)
 {
@@ -231,6 +331,8 @@ static enum err export_resume(struct git_export *export, int64_t revision, struc
 		const char *name = export_name(file, arena);
 		if (git_path_is_harmful(name))
 			export_add_obsolete(export, name);
+		else if (export_is_private(export, file->key))
+			export_resume_private(export, file, name);
 	}
 	if (export_omits(export, BYTES_LITERAL(CONTROL_PLANS "/")))
 		export_add_obsolete(export, &CONTROL_PLANS[1]);
@@ -311,7 +413,7 @@ static void export_note_event(struct git_export *export, struct export_change *c
 	if (key.size == 0 || key.data[0] != '/' || export_omits(export, key))
 		return;
 	struct export_key *known =
-	    export_key_find(export, (struct export_key){.key = key}) ?: export_key_add(export, key);
+	    export_key_find(export, (struct export_key){.key = key}) ?: export_key_add(&export->keys, key);
 	if (!export_is_file(key) && change->directories.count++ == 0)
 		change->directories.first = key;
 	if (export_is_file(key) && deletes && known->is_stored && change->deleted.count++ == 0)
@@ -335,6 +437,38 @@ static void export_note_above(struct git_export *export, struct export_change *c
 		if (file != NULL && file->is_shadowed != export_has_below(export, above))
 			export_take_out(change, file, above);
 	}
+}
+
+struct export_below {
+	struct export_change *change;
+	struct bytes directory;
+};
+
+static void export_take_out_below(const void *node, VISIT visit, void *argument)
+{
+	const struct export_below *below = argument;
+	struct export_key *file = *(struct export_key *const *)node;
+	if ((visit == postorder || visit == leaf) && export_is_file(file->key) &&
+	    bytes_have_prefix(file->key, below->directory))
+		export_take_out(below->change, file, file->key);
+}
+
+/* If a directory becomes private or public, so do the files in it. */
+static enum err export_note_directory(struct git_export *export, struct export_change *change,
+                                      const Etcfs__Control__Event *event, int64_t revision)
+{
+	struct arena *arena = &change->commit.arena;
+	struct bytes key = proto_bytes(event->record->key);
+	struct export_key *directory = export_key_find(export, (struct export_key){.key = key});
+	const Etcfs__Control__TreeResponse *page;
+	if (directory == NULL || export_is_file(key) || export->invocation.with_secrets)
+		return ERR_OK;
+	TRY(export_look(&export->invocation, key, arena_format(arena, "%" PRId64, revision), arena, &page));
+	bool was_private = directory->is_private;
+	directory->is_private = page->n_entries != 0 && export_entry_is_private(page->entries[page->n_entries - 1]);
+	if (directory->is_private != was_private)
+		twalk_r(export->keys, export_take_out_below, &(struct export_below){change, key});
+	return ERR_OK;
 }
 
 static enum err export_read_again(struct git_export *export, struct export_change *change, struct bytes key,
@@ -383,6 +517,8 @@ static enum err export_change(struct git_export *export, const Etcfs__Control__L
 		export_note_event(export, &change, logged.events[at]);
 	for (size_t at = 0; at < logged.n_events; at++)
 		export_note_above(export, &change, proto_bytes(logged.events[at]->record->key));
+	for (size_t at = 0; at < logged.n_events; at++)
+		TRY(export_note_directory(export, &change, logged.events[at], logged.revision));
 	for (size_t at = 0; at < change.changed_count; at++)
 		TRY(export_read_again(export, &change, change.changed[at], logged.revision));
 	export->position = git_position_of(logged.revision, logged.time);
@@ -390,6 +526,8 @@ static enum err export_change(struct git_export *export, const Etcfs__Control__L
 		return ERR_OK;
 	changes_name_users(&logged, arena);
 	struct bytes message = logged.message.len != 0 ? proto_bytes(logged.message) : export_summarize(&change);
+	for (; export->withheld_count != 0; export->withheld_count--)
+		TRY(export_read_again(export, &change, export->withheld[export->withheld_count - 1], logged.revision));
 	export_write(export, &change.commit,
 	             (struct git_description){.position = export->position, .message = message, .change = &logged});
 	return ferror(export->repository.stream) ? ERR_IO : ERR_OK;
@@ -480,6 +618,7 @@ static enum err export_attempt(struct git_export *export, const struct invocatio
 	const Etcfs__Control__TreeResponse *now;
 	TRY(export_look(invocation, export->path, "", &arena, &now));
 	export->newest = git_position_of(now->revision, now->time);
+	TRY(export_learn_private(export));
 	struct git_position start = export_read_progress(export, &arena);
 	enum err err = export_check(export, &start);
 	if (err == ERR_COMPACTED) {
@@ -527,6 +666,7 @@ static enum cli_exit export_run(struct git_export *export, const struct invocati
 		err = export_attempt(export, invocation);
 	progress_end();
 	tdestroy(export->keys, free);
+	tdestroy(export->private_keys, free);
 	status = git_import_end(&export->repository);
 	if (status != EXIT_OK)
 		return status;

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/proto.h"
@@ -99,10 +100,33 @@ static enum cli_exit keys_lease(const struct invocation *invocation, struct aren
 	return status;
 }
 
+/* COMPAT 0.8.0: it ignores the umask, and would create a file that every user can read. */
+static enum cli_exit keys_check_umask(const struct invocation *invocation, const Etcfs__Control__PutRequest *request,
+                                      struct arena *arena)
+{
+	const Etcfs__Control__StatusRequest status = ETCFS__CONTROL__STATUS_REQUEST__INIT;
+	const Etcfs__Control__GetRequest get = {.base = PROTO_BASE(etcfs__control__get_request), .key = request->key};
+	const Etcfs__Control__StatusResponse *node;
+	const Etcfs__Control__GetResponse *present;
+	if ((request->umask & (S_IRGRP | S_IROTH)) == 0 || invocation->arguments[0][0] != '/')
+		return EXIT_OK;
+	TRY_EXIT(client_ask(invocation, "status", &status.base, arena, &node));
+	if (strverscmp(node->version, "0.9") >= 0 ||
+	    client_try(invocation, "get", &get.base, arena, &present) != ERR_NOT_FOUND)
+		return EXIT_OK;
+	return command_fail(EXIT_FAILED,
+	                    "nothing was changed, because etcfsd %s would ignore your umask; create the file on the "
+	                    "mount, run 'umask 022' if every user may read it, or upgrade the node",
+	                    node->version);
+}
+
 static enum cli_exit keys_put(const struct invocation *invocation, Etcfs__Control__PutRequest *request,
                               struct arena *arena)
 {
 	request->keep_files = true;
+	request->umask = umask(0);
+	umask(request->umask);
+	TRY_EXIT(keys_check_umask(invocation, request, arena));
 	if (request->key.len > 0 && request->key.data[0] != '/')
 		fprintf(stderr,
 		        "etcfs: %s does not start with '/', so this key will not appear as a file on the mount, "
@@ -135,8 +159,9 @@ const struct command cmd_put = {
     .options = {OPT_TIMEOUT, OPT_TTL, OPT_LEASE},
     .run = command_put,
     .help = "Sets KEY to VALUE, or to standard input if VALUE is missing or '-'. An existing file keeps its\n"
-            "mode and owner. With --ttl, the key expires unless you put it again in time, which lets a\n"
-            "service register itself. With --lease, the key is deleted when that lease expires.\n"
+            "mode and owner. A new one has mode 644, limited by your umask or its directory's default ACL.\n"
+            "With --ttl, the key expires unless you put it again in time, which lets a service register\n"
+            "itself. With --lease, the key is deleted when that lease expires.\n"
             "\n"
             "KEY cannot be a directory, a symbolic link, a special file, or a path below a file. A key that\n"
             "does not start with '/' gets a warning, and appears only in .etcfs/keys/ on the mount.\n"

@@ -107,10 +107,10 @@ static void restore_take_result(const struct change_result *result, struct resto
 	outcome->response.kept_owners = result->kept_owners;
 }
 
-static enum cli_exit restore_show(const struct change *change, struct change_question *ret_question)
+static enum cli_exit restore_show(const struct change *change, struct question *ret_question)
 {
 	struct restore_outcome *outcome = change->context;
-	outcome->is_shown = change_asks_first(change->invocation) && change->result.count != 0;
+	outcome->is_shown = question_has_person(change->invocation) && change->result.count != 0;
 	restore_take_result(&change->result, outcome);
 	if (!change->invocation->json)
 		restore_say_moment(&outcome->moment, &outcome->response, change->arena);

@@ -176,8 +176,8 @@ static void restore_print(const struct restore_outcome *restored, struct arena *
 static enum cli_exit restore_confirm(struct session *session, const struct synced *synced, struct undo *undo)
 {
 	struct bytes shown = session_digest(&undo->past, undo->choice.below, session->arena);
-	const struct change_question question = {.text = "Restore this on this machine only?"};
-	TRY_EXIT(change_ask(session->invocation, &question));
+	const struct question question = {.text = "Restore this on this machine only?"};
+	TRY_EXIT(question_ask(session->invocation, &question));
 	enum cli_exit status = restore_run(session, synced, ROUND_DRY_RUN, undo);
 	return status == EXIT_OK ? session_check_shown(&undo->past, undo->choice.below, shown) : status;
 }
@@ -192,8 +192,8 @@ static enum cli_exit restore_undo(struct session *session, const struct synced *
 		return status;
 	restore_describe(session, undo, &restored->response);
 	bool changes = restored->response.n_changes != 0;
-	bool asks = changes && !invocation->yes && !invocation->dry_run;
-	if (asks && change_asks_first(invocation))
+	bool asks = changes && question_is_open(invocation);
+	if (asks && question_has_person(invocation))
 		restore_print(restored, session->arena);
 	if (asks && (status = restore_confirm(session, synced, undo)) != EXIT_OK)
 		return status;
@@ -251,7 +251,7 @@ static enum cli_exit restore_offer(struct session *session)
 	    restore_select(session, &(struct selection){0}) != NULL || session->cluster.facts.has_quorum)
 		return EXIT_FAILED;
 	command_fail(EXIT_OK, "without a quorum, 'etcfs restore --local' can restore the files on this machine only");
-	return change_asks_first(session->invocation) ? restore_locally(session) : EXIT_FAILED;
+	return question_has_person(session->invocation) ? restore_locally(session) : EXIT_FAILED;
 }
 
 /* ---- the command ---- */

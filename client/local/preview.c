@@ -5,10 +5,12 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
+#include <linux/limits.h>
 #include <sched.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "base/label.h"
@@ -126,7 +128,7 @@ static bool layer_set_label(struct layer *layer, const char *name)
 	return label_draft_over(&layer->labeler, name, path, metadata_path(layer->below, name, &layer->arena));
 }
 
-/* A user namespace has only one user, so another owner can fail. The check then sees this user's file. */
+/* A user namespace has only one user, so another owner or an ACL can fail. The check then sees this user's file. */
 static bool layer_set_attributes(struct layer *layer, const char *name, const struct preview_file *file)
 {
 	struct stat old = {.st_uid = geteuid(), .st_gid = getegid()};
@@ -134,6 +136,9 @@ static bool layer_set_attributes(struct layer *layer, const char *name, const st
 		return false;
 	if (lchown(name, file->has_owner ? file->uid : old.st_uid, file->has_owner ? file->gid : old.st_gid) != 0 &&
 	    errno != EINVAL && errno != EPERM)
+		return false;
+	if (file->acl.size != 0 && lsetxattr(name, METADATA_ACL_ACCESS, file->acl.data, file->acl.size, 0) != 0 &&
+	    errno != EINVAL && errno != EOPNOTSUPP)
 		return false;
 	return layer_set_label(layer, name) && (S_ISLNK(file->mode) || chmod(name, file->mode & ALLPERMS) == 0);
 }
@@ -143,7 +148,13 @@ static bool layer_copy_attributes(struct layer *layer, const char *name)
 {
 	struct stat old;
 	bool exists = layer_stat_below(layer, name, &old) && S_ISDIR(old.st_mode);
-	return layer_set_attributes(layer, name, &(struct preview_file){.mode = exists ? old.st_mode : S_IFDIR | 0755});
+	uint8_t acl[XATTR_SIZE_MAX];
+	ssize_t size =
+	    exists ? lgetxattr(metadata_path(layer->below, name, &layer->arena), METADATA_ACL_ACCESS, acl, sizeof acl)
+	           : 0;
+	const struct preview_file directory = {.mode = exists ? old.st_mode : S_IFDIR | 0755,
+	                                       .acl = bytes_of(acl, size > 0 ? (size_t)size : 0)};
+	return layer_set_attributes(layer, name, &directory);
 }
 
 /* ENOTDIR: something above the name is no directory in the layer. */

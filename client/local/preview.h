@@ -21,6 +21,7 @@ struct preview_file {
 	bool has_owner;       /* false: that of the file which it replaces, or this user */
 	uid_t uid;
 	gid_t gid;
+	struct bytes acl; /* The access ACL, as its extended attribute has it. It may be empty. */
 };
 
 /* Changes in one filesystem. A directory comes before its files. */

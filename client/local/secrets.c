@@ -202,6 +202,13 @@ static bool secrets_is_data_directory(const char *path, struct arena *arena)
 	       bytes_have_prefix(observer, BYTES_LITERAL("etcfs observer\n"));
 }
 
+static const char *secrets_find_directory(const char *path, struct arena *arena)
+{
+	if (strcmp(secrets_name(path), ".git") == 0)
+		return "a git repository can contain tokens and deleted secrets";
+	return secrets_is_data_directory(path, arena) ? "it is an etcfsd data directory" : NULL;
+}
+
 static const char *secrets_find_key(const struct secret_list *keys, const struct pem_item *item)
 {
 	for (size_t at = 0; at < keys->count && item->is_private; at++)
@@ -217,9 +224,11 @@ const char *secrets_find(struct secrets *secrets, const struct walk_file *file)
 	const char *reason = NULL;
 	if (secrets->directory != NULL && strncmp(file->path, secrets->directory, strlen(secrets->directory)) == 0)
 		return "";
-	if (secrets->arena != NULL && S_ISDIR(file->stat.st_mode) && secrets_is_data_directory(file->path, &arena)) {
+	if (secrets->arena != NULL && S_ISDIR(file->stat.st_mode))
+		reason = secrets_find_directory(file->path, &arena);
+	if (reason != NULL) {
 		secrets->directory = arena_format(secrets->arena, "%s/", file->path);
-		return "it is an etcfsd data directory";
+		return reason;
 	}
 	if (secrets->texts.count + secrets->public_keys.count == 0 || !S_ISREG(file->stat.st_mode))
 		return NULL;

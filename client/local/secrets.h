@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The files that import and apply leave out, because root on every member could read them, also in the history: the
- * keys of this cluster and of this machine.
+ * keys of this cluster and of this machine, and .git directories.
  *
- * They are known by their content, so a hard link, a copy, a file of `etcfs setup` and a plain archive count, too. A
+ * Keys are known by their content, so a hard link, a copy, a file of `etcfs setup` and a plain archive count, too. A
  * private key is the cluster's if its certificate is from a CA that etcfs has made.
  */
 #pragma once

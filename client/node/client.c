@@ -477,6 +477,10 @@ static enum cli_exit client_refused(const struct client *client, const Etcfs__Co
 		*client->refusal = err;
 		return EXIT_FAILED;
 	}
+	if (client->conflicts != NULL && err == ERR_CONFLICT) {
+		*client->conflicts = true;
+		return EXIT_FAILED;
+	}
 	const char *text = err == ERR_PROTOCOL ? answer->error : err_text(err);
 	if (answer->detail[0] != '\0')
 		text = answer->detail;
@@ -608,6 +612,15 @@ enum err client_try(const struct invocation *invocation, const char *method, con
 		return refusal;
 	client.refusal = &refusal;
 	return client_call(&client, invocation, method, request, ret_response) == EXIT_OK ? ERR_OK : refusal;
+}
+
+enum cli_exit client_attempt(const struct invocation *invocation, const char *method, const ProtobufCMessage *request,
+                             struct arena *arena, void *ret_response, bool *ret_conflicts)
+{
+	struct client client;
+	enum cli_exit status = client_open(invocation, arena, &client);
+	client.conflicts = ret_conflicts;
+	return status == EXIT_OK ? client_call(&client, invocation, method, request, ret_response) : status;
 }
 
 enum cli_exit client_change(const struct invocation *invocation, const char *method, const ProtobufCMessage *request,

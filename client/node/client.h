@@ -29,6 +29,7 @@ struct client {
 	bool changes;            /* the call may take effect although its answer is lost */
 	unsigned repeats;        /* how many more daemons get the call if one ends without an answer */
 	enum err *refusal;       /* gets the error that the daemon answers, which is then not printed; may be NULL */
+	bool *conflicts;         /* is set instead of printing ERR_CONFLICT; may be NULL */
 	enum err error;          /* the last one that the daemon has answered */
 	struct problem *problem; /* as in the invocation; may be replaced between calls */
 	struct arena *arena;
@@ -73,6 +74,9 @@ enum cli_exit client_ask(const struct invocation *invocation, const char *method
 /* The same, but returns the daemon's error, and does not print it. ERR_UNREACHABLE: there was no answer. */
 enum err client_try(const struct invocation *invocation, const char *method, const ProtobufCMessage *request,
                     struct arena *arena, void *ret_response) MUST_USE;
+/* As client_ask(), but a conflict with another change is not printed, and sets *ret_conflicts. */
+enum cli_exit client_attempt(const struct invocation *invocation, const char *method, const ProtobufCMessage *request,
+                             struct arena *arena, void *ret_response, bool *ret_conflicts) MUST_USE;
 /* As client_ask(), for a change. Prints the response only as JSON. */
 enum cli_exit client_change(const struct invocation *invocation, const char *method, const ProtobufCMessage *request,
                             struct arena *arena) MUST_USE;

@@ -160,12 +160,12 @@ static enum verdict create_stage(struct call *call, struct kv_view *view, const 
 	if (allowed != VERDICT_GO)
 		return allowed;
 	const struct make *make = &CALL_AS(create_call, call)->make;
-	struct mode_new new = {.mode = make->mode,
+	struct attr_new new = {.mode = make->mode,
 	                       .uid = call->caller.uid,
 	                       .gid = call->caller.gid,
 	                       .umask = call->umask,
 	                       .now_ns = fs_now_ns(fs)};
-	struct attr attr = mode_new_attr(&new, &parent, &call->scratch);
+	struct attr attr = attr_of_new(&new, &parent, &call->scratch);
 	sync_owner_pass_on(view, dentry->file_key, moved_id(call), &call->scratch, &attr);
 	struct node_place place = {.parent = call->nodes[0],
 	                           .segment = dentry->segment,

@@ -21,13 +21,13 @@ enum verdict make_plan(struct call *call, const struct make *make, struct kv_vie
 		return verdict;
 	if (object_attr(&directory, &parent) != ERR_OK)
 		return VERDICT_UNREADABLE;
-	struct mode_new new = {.mode = make->mode,
+	struct attr_new new = {.mode = make->mode,
 	                       .uid = call->caller.uid,
 	                       .gid = call->caller.gid,
 	                       .rdev = make->rdev,
 	                       .umask = call->umask,
 	                       .now_ns = fs_now_ns(call->fs)};
-	struct attr attr = mode_new_attr(&new, &parent, &call->scratch);
+	struct attr attr = attr_of_new(&new, &parent, &call->scratch);
 	sync_owner_pass_on(view, dentry.file_key, moved_id(call), &call->scratch, &attr);
 	struct plan_make object = {
 	    .kind = make->kind, .id = make->id, .value = make->value, .attr = attr_encode(&attr, &call->scratch)};

@@ -6,7 +6,6 @@
 #include "fs/op/entry.h"
 #include "fs/op/op.h"
 #include "fs/stage/stage.h"
-#include "store/object/acl.h"
 
 enum {
 	SETATTR_ATTRIBUTES =
@@ -95,8 +94,9 @@ static enum verdict setattr_plan(struct call *call, struct kv_view *view, struct
 	if (object_attr(&object, &old) != ERR_OK)
 		return VERDICT_UNREADABLE;
 	struct attr attr = old;
+	if (asked->to_set & FUSE_SET_ATTR_MODE)
+		attr_set_mode(&attr, asked->stat.st_mode, &call->scratch);
 	mode_set_attr(&attr, &asked->stat, asked->to_set, fs_now_ns(call->fs));
-	acl_follow_mode(&attr, &call->scratch);
 	if (object.is_directory)
 		attr.tree_revision = object.directory.changed_revision;
 	if (asked->to_set & FUSE_SET_ATTR_SIZE)

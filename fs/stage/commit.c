@@ -56,8 +56,7 @@ struct attr stage_attr_on(const struct stage *stage, const struct attr *there, s
 			    attr.uid);
 	}
 	if (stage->unsaved.attr_set & FUSE_SET_ATTR_MODE)
-		attr.mode = (attr.mode & S_IFMT) | (stage->attr.mode & ~(uint32_t)S_IFMT);
-	acl_follow_mode(&attr, arena);
+		attr_set_mode(&attr, stage->attr.mode, arena);
 	return attr;
 }
 

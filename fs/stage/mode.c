@@ -2,9 +2,6 @@
 #include "fs/stage/mode.h"
 
 #include "base/clock.h"
-#include "store/object/acl.h"
-
-enum { MODE_PERMISSIONS = 07777 };
 
 bool mode_needs_groups(uint32_t mode)
 {
@@ -40,8 +37,6 @@ static int64_t ns_of(struct timespec time)
 
 void mode_set_attr(struct attr *attr, const struct stat *asked, int to_set, int64_t now_ns)
 {
-	if (to_set & FUSE_SET_ATTR_MODE)
-		attr->mode = (attr->mode & S_IFMT) | (asked->st_mode & MODE_PERMISSIONS);
 	if (to_set & FUSE_SET_ATTR_UID)
 		attr->uid = asked->st_uid;
 	if (to_set & FUSE_SET_ATTR_GID)
@@ -54,24 +49,4 @@ void mode_set_attr(struct attr *attr, const struct stat *asked, int to_set, int6
 	if (to_set & FUSE_SET_ATTR_MTIME)
 		attr->mtime_ns = to_set & FUSE_SET_ATTR_MTIME_NOW ? now_ns : ns_of(asked->st_mtim);
 	attr->ctime_ns = now_ns;
-}
-
-struct attr mode_new_attr(const struct mode_new *new, const struct attr *parent, struct arena *arena)
-{
-	struct attr attr = {
-	    .mode = new->mode,
-	    .uid = new->uid,
-	    .gid = new->gid,
-	    .rdev = new->rdev,
-	    .atime_ns = new->now_ns,
-	    .mtime_ns = new->now_ns,
-	    .ctime_ns = new->now_ns,
-	};
-	if (parent->mode & S_ISGID) {
-		attr.gid = parent->gid;
-		if (S_ISDIR(attr.mode))
-			attr.mode |= S_ISGID;
-	}
-	acl_inherit(&attr, parent, new->umask, arena);
-	return attr;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* POSIX rules for the attributes of new and of changed files. */
+/* POSIX rules for the attributes of changed files. store/object/attr.h has those that the commands share. */
 #pragma once
 
 #include <stdint.h>
@@ -14,16 +14,5 @@
 uint32_t mode_after_write(const struct attr *attr, const struct caller *writer);
 /* Whether the result of mode_after_write() depends on the writer's groups. */
 bool mode_needs_groups(uint32_t mode);
-/* Applies the changes that setattr asks for (FUSE_SET_ATTR_…, except the size). */
+/* Applies the changes that setattr asks for (FUSE_SET_ATTR_…, except the size and the mode). */
 void mode_set_attr(struct attr *attr, const struct stat *asked, int to_set, int64_t now_ns);
-
-struct mode_new {
-	uint32_t mode; /* with the file type */
-	uint32_t uid, gid;
-	uint64_t rdev;
-	uint32_t umask; /* applies if the directory has no default list */
-	int64_t now_ns;
-};
-/* In a directory with the set-gid bit, the new object gets the directory's group, and a new directory gets the bit,
- * too. Memory: the arena. */
-struct attr mode_new_attr(const struct mode_new *new, const struct attr *parent, struct arena *arena);

@@ -545,6 +545,8 @@ enum stage_answer stage_set_attr(struct stage *stage, const struct stat *asked, 
 	pthread_mutex_lock(&stage->mutex);
 	enum stage_answer answer = stage_ask(stage, call);
 	if (answer == STAGE_DONE) {
+		if (to_set & FUSE_SET_ATTR_MODE) /* The ACL follows when the attributes are shown or saved. */
+			stage->attr.mode = (stage->attr.mode & S_IFMT) | (asked->st_mode & ALLPERMS);
 		mode_set_attr(&stage->attr, asked, to_set, fs_now_ns(stage->fs));
 		/* The mode that the kernel sends with a truncation can still have a set-group-ID bit that must go. */
 		if (to_set & FUSE_SET_ATTR_SIZE)

@@ -166,6 +166,50 @@ static struct bytes attr_list(const struct attr *attr)
 	return xattr_find(attr->xattrs, bytes_of_string(ACL_ACCESS), &list) == ERR_OK ? list : BYTES_NONE;
 }
 
+struct attr attr_of_new(const struct attr_new *new, const struct attr *parent, struct arena *arena)
+{
+	struct attr attr = {.mode = new->mode, .uid = new->uid, .gid = new->gid, .rdev = new->rdev};
+	attr_set_times(&attr, new->now_ns);
+	if (parent->mode & S_ISGID) {
+		attr.gid = parent->gid;
+		if (S_ISDIR(attr.mode))
+			attr.mode |= S_ISGID;
+	}
+	acl_inherit(&attr, parent, new->umask, arena);
+	return attr;
+}
+
+void attr_set_mode(struct attr *attr, uint32_t mode, struct arena *arena)
+{
+	attr->mode = (attr->mode & S_IFMT) | (mode & ALLPERMS);
+	acl_follow_mode(attr, arena);
+}
+
+/* Up to 0.8.0, `etcfs apply` could open a mode without its ACL, which then still keeps users out. */
+static uint32_t attr_effective_mode(const struct attr *attr)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct attr listed = *attr;
+	return acl_set_access(&listed, attr_list(attr), &arena) == ERR_OK ? attr->mode & listed.mode : attr->mode;
+}
+
+uint32_t attr_mode_of_copy(const struct attr *now, uint32_t source)
+{
+	if (S_ISLNK(source))
+		return source;
+	if (now == NULL)
+		return source & ~(uint32_t)(S_IWGRP | S_IWOTH);
+	uint32_t present = attr_effective_mode(now), mode = present & source;
+	if (S_ISDIR(source)) /* Without the sticky bit, users could replace each other's files. */
+		mode |= (present | source) & (S_ISGID | S_ISVTX);
+	else /* Those who may read it may also execute it. */
+		mode |= source & (S_IXUSR | (mode & (S_IRGRP | S_IROTH)) >> 2);
+	/* Linux ignores an ACL whose mask is empty, so the users that it excludes would count as others. */
+	if (attr_list(now).size != 0 && (present & S_IRWXG) != 0 && (mode & S_IRWXG) == 0)
+		mode &= ~(uint32_t)S_IRWXO;
+	return mode;
+}
+
 bool attr_permits_same(const struct attr *left, const struct attr *right)
 {
 	return ((left->mode ^ right->mode) & ATTR_PERMISSIONS) == 0 && left->uid == right->uid &&

@@ -67,6 +67,24 @@ enum err attr_of_file_plain(const struct kv_record *record, struct attr *ret_att
 enum err attr_of_directory_plain(struct bytes prefix, const struct kv_directory *directory,
                                  const struct kv_record *marker, struct attr *ret_attr) MUST_USE;
 
+/* ---- the rules that the mount and the commands share ---- */
+
+struct attr_new {
+	uint32_t mode; /* with the file type */
+	uint32_t uid, gid;
+	uint64_t rdev;
+	uint32_t umask; /* It applies unless the directory has a default ACL. */
+	int64_t now_ns;
+};
+/* The attributes of a new file in a directory. It inherits the default ACL. In a set-group-ID directory, it gets that
+ * directory's group, and a new directory also gets the bit. Memory: the arena. */
+struct attr attr_of_new(const struct attr_new *new, const struct attr *parent, struct arena *arena);
+/* Sets the permissions, and updates the ACL, as chmod(2) does. The type in `mode` is ignored. Memory: the arena. */
+void attr_set_mode(struct attr *attr, uint32_t mode, struct arena *arena);
+/* The mode that a copy without --archive gives a file. The source's mode usually comes from a umask, so it can close a
+ * file and decide whether it is executable, but it never adds a reader or a writer. `now` is NULL for a new file. */
+uint32_t attr_mode_of_copy(const struct attr *now, uint32_t source);
+
 /* Do both give everybody the same permissions? */
 bool attr_permits_same(const struct attr *left, const struct attr *right);
 

@@ -15,27 +15,12 @@ static enum err apply_in_the_way(struct tree_plan *plan, struct bytes key, const
 
 /* ---- wanted records ---- */
 
-/* inode(7): in a set-group-ID directory, new files and directories get its group, and new directories also get the bit.
- * If the parent is new itself, the nearest existing directory above counts. */
-static enum err apply_inherit(struct tree_plan *plan, struct bytes key, struct attr *attr)
+static enum err apply_new_attr(struct tree_plan *plan, const struct tree_apply *asked, const struct tree_want *want,
+                               struct arena *arena, struct attr *ret_attr)
 {
-	AUTO_ARENA struct arena scratch;
-	arena_init(&scratch);
-	struct kv_directory directory;
-	struct kv_record marker;
-	struct attr above;
-	struct bytes parent = tree_parent(key);
-	while (parent.size > 1 && kv_directory(plan->view, parent, &directory) == ERR_NOT_FOUND)
-		parent = tree_parent(parent);
-	enum err err = kv_look(plan->view, parent, &scratch, &marker);
-	if (err == ERR_OK)
-		err = tree_attr(&marker, &above);
-	if (err != ERR_OK || !(above.mode & S_ISGID))
-		return err == ERR_NOT_FOUND ? ERR_OK : err;
-	attr->gid = above.gid;
-	if (S_ISDIR(attr->mode))
-		attr->mode |= S_ISGID;
-	return ERR_OK;
+	const struct attr_new new = {
+	    .mode = attr_mode_of_copy(NULL, want->mode), .uid = asked->uid, .gid = asked->gid, .now_ns = plan->now_ns};
+	return tree_plan_inherit(plan, want->key, &new, arena, ret_attr);
 }
 
 /* All attributes as given. The times of a directory are valid until its membership changes, which this revision may do
@@ -58,26 +43,33 @@ static enum err apply_archived(const struct tree_making *making, const struct tr
 	return ERR_OK;
 }
 
-/* Existing files keep their owner and xattrs, and existing directories also their set-group-ID bit. A directory without
- * a marker belongs to root. */
+/* ERR_NOT_FOUND: nothing has the key. A directory without attributes becomes root's. */
+static enum err apply_present_attr(const struct tree_making *making, struct bytes key, struct attr *ret_attr)
+{
+	int64_t revision;
+	if (making->now != NULL && (making->now->attr.size != 0 || !tree_is_directory(key)))
+		return tree_attr(making->now, ret_attr);
+	if (!tree_is_directory(key))
+		return ERR_NOT_FOUND;
+	TRY(tree_look_directory(making->plan->view, key, making->arena, ret_attr, &revision));
+	ret_attr->uid = ret_attr->gid = 0;
+	return ERR_OK;
+}
+
+/* An existing file keeps its owner and xattrs. One of another type is replaced by a new file. */
 static enum err apply_attr(const struct tree_making *making, const struct tree_want *want, struct attr *ret_attr)
 {
-	const struct tree_apply *asked = making->argument;
-	struct attr attr = {.uid = asked->uid, .gid = asked->gid, .atime_ns = making->plan->now_ns};
-	struct kv_directory directory;
+	struct attr attr;
 	if (want->attr)
 		return apply_archived(making, want, ret_attr);
-	bool bare = !making->now && tree_is_directory(want->key) &&
-	            kv_directory(making->plan->view, want->key, &directory) == ERR_OK;
-	enum err err = making->now ? tree_attr(making->now, &attr) : ERR_OK;
-	if (bare)
-		attr.uid = attr.gid = 0;
-	attr.mode = want->mode | (S_ISDIR(attr.mode) && S_ISDIR(want->mode) ? attr.mode & S_ISGID : 0);
+	enum err err = apply_present_attr(making, want->key, &attr);
+	if (err == ERR_NOT_FOUND || (err == ERR_OK && (attr.mode & S_IFMT) != (want->mode & S_IFMT)))
+		return apply_new_attr(making->plan, making->argument, want, making->arena, ret_attr);
+	TRY(err);
+	attr_set_mode(&attr, attr_mode_of_copy(&attr, want->mode), making->arena);
 	attr.mtime_ns = attr.ctime_ns = making->plan->now_ns;
-	if (err == ERR_OK && !making->now && !bare)
-		err = apply_inherit(making->plan, want->key, &attr);
 	*ret_attr = attr;
-	return err;
+	return ERR_OK;
 }
 
 /* The top directory stays as it is, if it exists. */
@@ -188,13 +180,9 @@ static enum err apply_make_above(struct tree_plan *plan, const struct tree_apply
 	for (size_t at = 0; at < asked->above_count; at++)
 		if (bytes_equal(asked->above[at].key, key))
 			return apply_make(&(struct tree_making){plan, &given, at, NULL, arena}, ret_made);
-	struct attr attr = {.mode = APPLY_MODE_ABOVE,
-	                    .uid = asked->uid,
-	                    .gid = asked->gid,
-	                    .atime_ns = plan->now_ns,
-	                    .mtime_ns = plan->now_ns,
-	                    .ctime_ns = plan->now_ns};
-	enum err err = apply_inherit(plan, key, &attr);
+	struct attr attr;
+	enum err err =
+	    apply_new_attr(plan, asked, &(struct tree_want){.key = key, .mode = APPLY_MODE_ABOVE}, arena, &attr);
 	if (err == ERR_OK)
 		*ret_made = (struct kv_record){.key = key, .attr = attr_encode(&attr, arena)};
 	return err;

@@ -4,6 +4,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/problem.h"
+
 enum { PLAN_PIECE_BYTES = 128 /* size of an operation with its guards, in addition to its bytes */ };
 
 void tree_plan_init(struct tree_plan *plan, struct kv_view *view, struct bytes path, struct arena *arena)
@@ -140,6 +142,41 @@ static enum err plan_guard_new(struct tree_plan *plan, struct bytes key)
 	return plan_guard_sibling(plan, key);
 }
 
+/* ---- new files ---- */
+
+enum err tree_look_directory(struct kv_view *view, struct bytes key, struct arena *arena, struct attr *ret_attr,
+                             int64_t *ret_revision)
+{
+	struct kv_directory directory = {0};
+	struct kv_record marker = {0};
+	enum err err = kv_directory(view, key, &directory);
+	if (err != ERR_OK && (err != ERR_NOT_FOUND || key.size > 1)) /* An empty store has a root too. */
+		return err;
+	if (directory.marker)
+		TRY(kv_look(view, key, arena, &marker));
+	*ret_revision = marker.mod_revision;
+	return attr_of_directory(key, &directory, directory.marker ? &marker : NULL, ret_attr);
+}
+
+enum err tree_plan_inherit(struct tree_plan *plan, struct bytes key, const struct attr_new *new, struct arena *arena,
+                           struct attr *ret_attr)
+{
+	struct attr parent;
+	int64_t revision;
+	enum err err;
+	do {
+		key = tree_parent(key);
+		err = tree_look_directory(plan->view, key, arena, &parent, &revision);
+	} while (err == ERR_NOT_FOUND && key.size > 1);
+	TRY(err);
+	if (revision > plan->inherited_revision) {
+		plan->inherited_from = arena_dup(plan->arena, key);
+		plan->inherited_revision = revision;
+	}
+	*ret_attr = attr_of_new(new, &parent, arena);
+	return ERR_OK;
+}
+
 /* ---- operations ---- */
 
 static struct kv_op *plan_op(struct tree_plan *plan, enum kv_op_kind kind)
@@ -159,10 +196,12 @@ void tree_plan_add(struct tree_plan *plan, const struct kv_txn *txn)
 		*plan_op(plan, txn->success[at].kind) = txn->success[at];
 }
 
-static void plan_tell(struct tree_plan *plan, enum tree_change_kind kind, struct bytes key)
+/* Returns the place for the resulting attributes, which is valid until the next call. */
+static struct attr *plan_tell(struct tree_plan *plan, enum tree_change_kind kind, struct bytes key)
 {
 	plan->changes = arena_more(plan->arena, plan->changes, plan->change_count, sizeof *plan->changes);
-	plan->changes[plan->change_count++] = (struct tree_change){kind, key};
+	plan->changes[plan->change_count] = (struct tree_change){.kind = kind, .key = key};
+	return &plan->changes[plan->change_count++].attr;
 }
 
 /* Compares the type, and what chmod, chown and setxattr change. */
@@ -309,16 +348,35 @@ enum err tree_plan_write(struct tree_plan *plan, const struct kv_record *now, co
 	                (object == TREE_OBJECT_NEW || plan_is_other(now, wanted) || plan_is_shared(plan, now));
 	bool closes = (now || is_bare) && plan_closes(plan, now ? now : &bare, wanted);
 	uint64_t id = is_other ? plan->new_id(plan->argument) : directory.id;
+	const struct kv_record stored = {
+	    .key = key, .attr = plan_stamp(plan, now, wanted, object), .is_open = wanted->is_open};
 	plan_op(plan, KV_PUT)->put = (struct kv_put){.key = key,
 	                                             .value = arena_dup(plan->arena, wanted->value),
-	                                             .attr = plan_stamp(plan, now, wanted, object),
+	                                             .attr = stored.attr,
 	                                             .id = id,
 	                                             .keep_lease = plan_keeps_lease(plan, now, wanted),
 	                                             .closes = (closes || plan->takes_over) && !wanted->is_open,
 	                                             .opens = wanted->is_open};
 	if (differs)
-		plan_tell(plan, change, key);
+		TRY(tree_attr(&stored, plan_tell(plan, change, key)));
 	return tree_plan_check(plan);
+}
+
+/* A hard link has the attributes of its other name, which the plan may change too. `origin` is empty if it does. */
+static enum err plan_linked_attr(struct tree_plan *plan, struct bytes from, const struct kv_record *origin,
+                                 struct attr *ret_attr)
+{
+	*ret_attr = (struct attr){0};
+	for (size_t at = plan->change_count; at-- > 0;) {
+		if (bytes_equal(plan->changes[at].key, from)) {
+			*ret_attr = plan->changes[at].attr;
+			return ERR_OK;
+		}
+	}
+	if (origin->mod_revision != 0)
+		TRY(tree_attr(origin, ret_attr));
+	ret_attr->xattrs = arena_dup(plan->arena, ret_attr->xattrs);
+	return ERR_OK;
 }
 
 enum err tree_plan_link(struct tree_plan *plan, const struct kv_record *now, struct bytes key, struct bytes from,
@@ -334,6 +392,8 @@ enum err tree_plan_link(struct tree_plan *plan, const struct kv_record *now, str
 	}
 	if (err != ERR_OK || (now && now->id == origin.id))
 		return err;
+	struct attr attr;
+	TRY(plan_linked_attr(plan, from, &origin, &attr));
 	if (now)
 		tree_plan_guard(plan, key, KV_MOD, now->mod_revision);
 	else
@@ -341,7 +401,7 @@ enum err tree_plan_link(struct tree_plan *plan, const struct kv_record *now, str
 	if (err == ERR_OK && !from_changed)
 		tree_plan_guard(plan, from, KV_ID, (int64_t)origin.id);
 	plan_op(plan, KV_LINK)->link = (struct kv_link){.from = from, .to = key};
-	plan_tell(plan, now ? TREE_CHANGED : TREE_ADDED, key);
+	*plan_tell(plan, now ? TREE_CHANGED : TREE_ADDED, key) = attr;
 	return err == ERR_OK ? tree_plan_check(plan) : err;
 }
 

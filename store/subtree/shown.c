@@ -28,6 +28,8 @@ enum err tree_check_shown(struct tree_plan *plan, int64_t revision)
 		TRY(shown_check(plan, is_tree ? kv_prefix(key, plan->arena) : (struct kv_range){.start = key},
 		                revision));
 	}
+	if (plan->inherited_revision > revision)
+		return shown_check(plan, (struct kv_range){.start = plan->inherited_from}, revision);
 	return ERR_OK;
 }
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks what would happen to other files if one key is put or deleted by a caller that means a file. */
+#include "base/problem.h"
+#include "store/object/concealed.h"
 #include "store/subtree/match.h"
 
 static const char *single_kind(uint32_t mode)
@@ -92,6 +94,62 @@ enum err tree_check_put(struct tree_plan *plan, struct bytes key, bool has_conte
 	return tree_fail(plan, ERR_CONFLICT,
 	                 "%.*s is a %s; remove it first, or use another path, such as the target of a link",
 	                 (int)key.size, (const char *)key.data, single_kind(attr.mode));
+}
+
+/* *ret_attr is empty if the key exists, or needs no attributes. */
+static enum err single_new_attr(struct tree_plan *plan, struct bytes key, struct attr_new creator,
+                                struct bytes *ret_attr)
+{
+	struct kv_directory directory;
+	struct kv_record record;
+	struct attr attr;
+	*ret_attr = BYTES_NONE;
+	enum err err = tree_is_directory(key) ? kv_directory(plan->view, key, &directory)
+	                                      : kv_look(plan->view, key, plan->arena, &record);
+	if (err != ERR_NOT_FOUND || key.size == 1)
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+	creator.mode = tree_is_directory(key) ? ATTR_MODE_DIRECTORY : ATTR_MODE_FILE;
+	TRY(tree_plan_inherit(plan, key, &creator, plan->arena, &attr));
+	if ((attr.mode & ACCESSPERMS) == (creator.mode & ACCESSPERMS) && attr.gid == creator.gid &&
+	    attr.xattrs.size == 0)
+		return ERR_OK;
+	if (tree_is_directory(key))
+		tree_plan_guard(plan, key, KV_ID, 0);
+	*ret_attr = attr_encode(&attr, plan->arena);
+	return ERR_OK;
+}
+
+static void single_add(struct tree_plan *plan, struct kv_put put)
+{
+	tree_plan_add(plan,
+	              &(struct kv_txn){.success = &(struct kv_op){.kind = KV_PUT, .put = put}, .success_count = 1});
+}
+
+/* The missing directories above the key must pass a default ACL on to later files. Otherwise they need no attributes,
+ * and so disappear with their last key. */
+static enum err single_add_above(struct tree_plan *plan, struct bytes key, struct attr_new creator)
+{
+	creator.umask = 0;
+	for (size_t size = 2; size < key.size; size++) {
+		struct kv_put above = {.key = bytes_of(key.data, size)};
+		if (tree_is_directory(above.key))
+			TRY(single_new_attr(plan, above.key, creator, &above.attr));
+		if (above.attr.size != 0)
+			single_add(plan, above);
+	}
+	return tree_plan_check(plan);
+}
+
+/* A concealed key is private as long as it has no attributes. */
+enum err tree_add_put(struct tree_plan *plan, struct kv_put put, struct attr_new creator)
+{
+	if (bytes_have_prefix(put.key, BYTES_LITERAL("/")) && !concealed_is_on())
+		TRY(single_new_attr(plan, put.key, creator, &put.attr));
+	put.keep_attr = put.attr.size == 0;
+	if (!put.keep_attr)
+		TRY(single_add_above(plan, put.key, creator));
+	single_add(plan, put);
+	return ERR_OK;
 }
 
 enum err tree_check_delete(struct tree_plan *plan, struct bytes key)

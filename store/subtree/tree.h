@@ -92,6 +92,8 @@ enum tree_change_kind { TREE_ADDED, TREE_REMOVED, TREE_CHANGED, TREE_ATTRIBUTES 
 struct tree_change {
 	enum tree_change_kind kind;
 	struct bytes key;
+	/* Its resulting attributes. The mode is 0 if it is removed, or is linked to a file of an earlier part. */
+	struct attr attr;
 };
 
 struct tree_plan {
@@ -120,6 +122,9 @@ struct tree_plan {
 	size_t kept_owners;          /* The number of files for which that has happened. */
 	struct bytes guarded_parent; /* the last parent that got a guard */
 	bool parent_is_new;
+	/* Of the directories from which new files inherit attributes, the one whose own have changed last. */
+	struct bytes inherited_from;
+	int64_t inherited_revision;
 	size_t too_old_count; /* of a restore: files whose content is gone */
 	struct bytes too_old_first;
 	const char *why; /* the reason of an error, for people; NULL: the error's own text is enough */
@@ -150,8 +155,8 @@ struct tree_want {
 	uint32_t mode;      /* type and permissions: a file, a directory, a symbolic link */
 	struct bytes value; /* content, or the target of a symbolic link */
 	/* All attributes except the time of the change (ctime). Then `mode` may have any type, and a different
-	 * modification time is a difference. NULL: new files get the owner in tree_apply, and existing ones keep
-	 * theirs. */
+	 * modification time is a difference. NULL: new files get the owner in tree_apply, existing ones keep theirs,
+	 * and attr_mode_of_copy() limits the mode. */
 	const struct attr *attr;
 	/* Only with an attr: this is another name of an earlier file, which has this place, counted from 1. 0: a file
 	 * of its own. */
@@ -231,3 +236,6 @@ enum err tree_require_unchanged(struct tree_plan *plan, struct kv_range range, i
  * for a directory. Keys that no file can have may be put and deleted as they are. */
 enum err tree_check_put(struct tree_plan *plan, struct bytes key, bool has_content) MUST_USE;
 enum err tree_check_delete(struct tree_plan *plan, struct bytes key) MUST_USE;
+/* Adds the put to a plan that tree_check_put() has guarded. A new file gets attributes only if the creator's umask or
+ * its directory makes them differ from those of a key without any. The mode in `creator` is ignored. */
+enum err tree_add_put(struct tree_plan *plan, struct kv_put put, struct attr_new creator) MUST_USE;

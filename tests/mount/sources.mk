@@ -82,6 +82,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/commands/test_own_mount.py \
 	tests/mount/commands/test_path_spellings.py \
 	tests/mount/commands/test_prompts.py \
+	tests/mount/commands/test_copies_random.py \
 	tests/mount/commands/test_undo_histories.py \
 	tests/mount/commands/test_sandbox.py \
 	tests/mount/commands/test_service.py \
@@ -145,6 +146,7 @@ MOUNT_TESTS_EXHAUSTIVE = \
 # Tests that take minutes, search at random, or build a former release.
 MOUNT_TESTS_LONG = \
 	tests/mount/commands/test_log_edits_long.py tests/mount/commands/test_undo_histories_long.sh \
+	tests/mount/commands/test_copies_random_long.sh \
 	tests/mount/events/test_events_kept_long.py \
 	tests/mount/events/test_events_many.py \
 	tests/mount/events/test_events_stress.py \

@@ -28,21 +28,23 @@ class _Command:
     words: str
     asks: bool = True  # Otherwise it has no preview, because the user has just made the changes.
     archives: bool = False  # It copies times and owners, as cp -a does.
+    copies: bool = False  # Its modes come from a local directory, so they never widen access.
+    goes_back: bool = False
     lacks: tuple = ()
     top: str = "/app"
 
 
 COMMANDS = {
-    "apply": _Command("files/apply.c", "apply {options} --delete --to {top} {new}"),
+    "apply": _Command("files/apply.c", "apply {options} --delete --to {top} {new}", copies=True),
     "import": _Command("files/import.c", "import {options} --delete --to {top} {new}", archives=True),
-    "edit": _Command("files/edit.c", "edit {options} {top}", asks=False, lacks=("--dry-run", "--yes")),
+    "edit": _Command("files/edit.c", "edit {options} {top}", asks=False, copies=True, lacks=("--dry-run", "--yes")),
     "together": _Command("together/together.c", "together {options} {mounted} cp -aT {new} {mounted}", asks=False,
                          archives=True),
-    "restore": _Command("restore/restore_history.c", "restore {options} --at {wanted} {top}"),
-    "restore --from": _Command("restore/restore_backup.c", "restore {options} --from {backup} {top}"),
+    "restore": _Command("restore/restore_history.c", "restore {options} --at {wanted} {top}", goes_back=True),
+    "restore --from": _Command("restore/restore_backup.c", "restore {options} --from {backup} {top}", goes_back=True),
     "restore --users": _Command("restore/restore_accounts.c", "restore {options} --users --at {wanted}",
-                                lacks=("--check",), top="/etcfs-users"),
-    "undo": _Command("undo/undo.c", "undo {options} --edit {first}-{last} {top}"),
+                                lacks=("--check",), goes_back=True, top="/etcfs-users"),
+    "undo": _Command("undo/undo.c", "undo {options} --edit {first}-{last} {top}", goes_back=True),
 }
 
 
@@ -79,8 +81,13 @@ class _Trial:
         return self.machine.sh(f"TMPDIR=$ROOT EDITOR='cp -aT {self.places['new']}' etcfs {self._words(options)}",
                                status)
 
-    def answer(self, **options):
-        return typed(self.node, *shlex.split(self._words("")), **options)
+    def answer(self, words="", **options):
+        return typed(self.node, *shlex.split(self._words(words)), **options)
+
+    def set_check(self, check):
+        folder = self.machine / "systemd/system/etcfs-reload@app.service.d"
+        folder.mkdir(parents=True, exist_ok=True)
+        save(folder / "service.conf", f"\n[X-Etcfs]\nKey={self.command.top}\nCheck={check}\n")
 
     def expect_unchanged(self, said):
         expect(self._state() == self.before, f"nothing has changed: {said}")
@@ -111,9 +118,9 @@ def every_command_that_changes_files_has_a_row(_):
 
 def a_failing_check_of_the_machine_stops_the_change(site):
     def attempt(trial):
-        folder = trial.machine / "systemd/system/etcfs-reload@app.service.d"
-        folder.mkdir(parents=True, exist_ok=True)
-        save(folder / "service.conf", f"\n[X-Etcfs]\nKey={trial.command.top}\nCheck=! grep wanted {trial.file}\n")
+        trial.set_check(f"! grep wanted {trial.file}")
+        if "--dry-run" not in trial.command.lacks:
+            trial.expect_unchanged(trial.run("--dry-run", 1))
         said = trial.run(status=1)
         expect("the check '! grep wanted" in said, said)
         trial.expect_unchanged(said)
@@ -121,6 +128,60 @@ def a_failing_check_of_the_machine_stops_the_change(site):
             trial.expect_unchanged(trial.run(f"--check 'grep present {trial.file}'", 1))
             trial.expect_changed(trial.run("--check true"))
     _for_each(site, attempt)
+
+
+def a_check_that_already_fails_excuses_only_going_back(site):
+    def attempt(trial):
+        trial.set_check("false")
+        said = trial.run(status=int(not trial.command.goes_back))
+        expect("already failed" in said, said)
+        if not trial.command.goes_back:
+            trial.expect_unchanged(said)
+            said = trial.run("--check true")
+        trial.expect_changed(said)
+    _for_each(site, attempt)
+
+
+def a_check_that_already_fails_excuses_a_revocation(site):
+    with site.machines(1) as (machine,):
+        trial = _Trial(machine, COMMANDS["together"], ":", "printf 'anna\\nbert\\n' >{mounted}/authorized_keys")
+        trial.set_check("false")
+        for script, status in (("echo carl >>authorized_keys", 1), (f"sed -i /anna/d authorized_keys; rm {NAME}", 1),
+                               ("sed -i /anna/d authorized_keys", 0), ("rm authorized_keys", 0)):
+            machine.sh(f"cd {trial.mounted}; TMPDIR=$ROOT etcfs together . sh -c '{script}'", status)
+
+
+def a_check_sees_the_resulting_owner_and_acl(site):
+    def attempt(trial):
+        seen = trial.machine.root / "seen"
+        trial.set_check(f"getfacl -pnR {trial.mounted} >{seen}")
+        said = trial.run()
+        real = sh(f"getfacl -pnR {trial.mounted}")
+        # The default ACL of a directory concerns no reader.
+        blocks = [sorted(re.sub(r"(?m)^default:.*\n", "", text).split("\n\n")) for text in (load(seen), real)]
+        expect(blocks[0] == blocks[1], f"the check has seen\n{load(seen)}and the result is\n{real}{said}")
+    _for_each(site, attempt,
+              "cd {mounted}; setfacl -m u:7001:rx,d:u:7002:r .; chgrp 7003 $FILE; setfacl -m u:7004:r $FILE; "
+              "echo new >carl:passwd", "chgrp 7005 $FILE; setfacl -b -m u:7006:rw $FILE; rm {mounted}/carl:passwd")
+
+
+def a_save_during_a_check_of_the_machine_is_checked_too(site):
+    def attempt(trial):
+        beside, once = f"{trial.command.top}/beside:passwd", trial.machine.root / "once"
+        once.touch()
+        trial.set_check(f"if rm {once}; then etcfs put {beside} typo; else ! grep -qs wanted {trial.file}; fi")
+        said = trial.run(status=1)
+        expect(load(trial.file) == "present\n" and not once.exists(), said)
+    _for_each(site, attempt)
+
+
+def a_script_makes_a_new_plan_after_a_conflict(site):
+    def attempt(trial):
+        once = trial.machine.root / "once"
+        once.touch()
+        trial.set_check(f"! rm {once} || etcfs put {trial.key} colleague")
+        trial.expect_changed(trial.run())
+    _for_each(site, attempt, only=lambda command: command.asks and "undo" not in command.words)
 
 
 def a_template_does_not_lose_its_tags_unnoticed(site):
@@ -169,6 +230,51 @@ def a_no_changes_nothing_and_a_yes_does(site):
     _for_each(site, attempt, only=lambda command: command.asks)
 
 
+def a_question_that_nobody_can_answer_changes_nothing(site):
+    def attempt(trial):
+        for said in trial.run(status=1, yes=False), trial.run("--json", 1, yes=False), trial.answer("--json", status=1):
+            expect("--yes" in said, said)
+            trial.expect_unchanged(said)
+        trial.expect_changed(trial.answer("--yes"))
+    _for_each(site, attempt, only=lambda command: command.asks)
+
+
+def deleting_needs_a_destination_and_a_source(site):
+    with site.machines(1) as (machine,):
+        trial = _Trial(machine, COMMANDS["apply"], ":", ":")
+        machine.sh("cd $ROOT; mkdir -p empty/sub empty/.git; touch empty/.git/config")
+        for name in "apply", "import":
+            for words, status, advice in (("--delete --yes new", 2, "--to /"), ("new", 1, "--yes"),
+                                          ("--delete --yes --to /app empty", 1, "etcfs del")):
+                said = machine.sh(f"cd $ROOT; etcfs {name} {words}", status)
+                expect(advice in said, said)
+                trial.expect_unchanged(said)
+            typed(trial.node, name, "--delete", machine.root / "new", status=2)
+            typed(trial.node, name, "--delete", "--to", "/app", machine.root / "empty", status=1)
+
+
+def a_git_repository_counts_as_a_secret(site):
+    def attempt(trial):
+        said = trial.run()
+        expect(".git" in said and not (trial.mounted / ".git").exists(), said)
+        expect(load(trial.mounted / ".gitignore") == "", said)
+        trial.run("--with-secrets")
+        expect(load(trial.mounted / ".git/config") == "token\n", "the option copies it")
+    _for_each(site, attempt, "cd {mounted}; mkdir .git; echo token >.git/config; touch .gitignore",
+              "rm -r {mounted}/.git*", only=lambda command: "{new}" in command.words and command.asks)
+
+
+def a_copy_never_widens_access(site):
+    def attempt(trial):
+        said = trial.run()
+        trial.expect_changed(said)
+        modes = [os.stat(trial.mounted / name).st_mode & 0o777 for name in (NAME, "sub", "new", "new/file", "closed")]
+        expect(modes == [0o750, 0o700, 0o755, 0o644, 0o600] and "warning" not in said, f"{[*map(oct, modes)]}: {said}")
+    _for_each(site, attempt, "cd {mounted}; umask 0; mkdir sub new; touch new/file closed; chmod 777 $FILE; "
+              "chmod 600 closed", "cd {mounted}; rm -r new; chmod 640 $FILE; chmod 700 sub; chmod 644 closed",
+              only=lambda command: command.copies)
+
+
 def a_dry_run_warns_of_new_readers_and_changes_nothing(site):
     def attempt(trial):
         warning = f"warning: {trial.key} becomes readable by all users (mode 600 to 644)"
@@ -179,7 +285,7 @@ def a_dry_run_warns_of_new_readers_and_changes_nothing(site):
         said = trial.run()
         expect(warning in said, said)
         trial.expect_changed(said)
-    _for_each(site, attempt, present="chmod 600 $FILE")
+    _for_each(site, attempt, present="chmod 600 $FILE", only=lambda command: not command.copies)
 
 
 def the_message_is_recorded(site):
@@ -239,16 +345,15 @@ def each_kind_of_new_reader_is_named(site):
 def a_deployment_can_keep_the_modes(site):
     with site.machines(1) as (machine,):
         trial = _Trial(machine, COMMANDS["apply"], "install -m 755 /dev/null {mounted}/new", "rm {mounted}/new; "
-                       "chmod 600 $FILE")
-        expect("--keep-modes" in trial.run("--dry-run"), "the warning names the option")
+                       "chmod 774 $FILE")
         trial.run("--keep-modes --archive", 2)
         said = trial.run("--keep-modes")
         trial.expect_changed(said)
         modes = [os.stat(path).st_mode & 0o777 for path in (trial.file, trial.mounted / "new")]
-        expect(modes == [0o600, 0o755] and "warning" not in said, f"only a new file gets its local mode: {said}")
+        expect(modes == [0o774, 0o755] and "warning" not in said, f"only a new file gets its local mode: {said}")
 
 
 if __name__ == "__main__":
-    run(Site(1), *cases_in(sys.modules[__name__]), needs=["setfattr", "setfacl"],
+    run(Site(1), *cases_in(sys.modules[__name__]), needs=["setfattr", "setfacl", "getfacl"],
         essential=[every_command_that_changes_files_has_a_row, a_failing_check_of_the_machine_stops_the_change,
-                   a_deployment_can_keep_the_modes])
+                   a_copy_never_widens_access])

@@ -187,7 +187,7 @@ def a_user_can_check_too(site):
 
 def a_check_that_could_not_see_the_files_is_refused(site):
     with site.machines(1) as (a,):
-        said = a.sh(f"umount -l {site[1].mount}; echo x >$ROOT/file; etcfs apply --check true --to /x $ROOT/file", 1)
+        said = a.sh(f"umount -l {site[1].mount}; echo x >$ROOT/file; etcfs apply --check : --to /x $ROOT/file", 1)
         expect("--check on these files" in said, said)
 
 

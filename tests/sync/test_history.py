@@ -35,10 +35,13 @@ def changes_of_the_cluster_pass_the_checks_of_their_path(site):
         a.sh("EDITOR='sed -i s/typo/fixed/' etcfs edit /etc/app/main")
 
 
-def a_local_typo_does_not_block_an_edit_of_another_file(site):
+def a_local_typo_blocks_an_edit_of_another_file_but_not_its_undo(site):
     with site.machines(1) as (a,):
-        said = a.sh(f"{APP}; {ADD}; echo typo >app/other; EDITOR='sed -i d' etcfs edit /etc/app/main")
-        expect("saved anyway" in said and load(site[1] / "app/main") == "", said)
+        edit = "TMPDIR=$ROOT EDITOR='sed -i d' etcfs edit /etc/app/main"
+        said = a.sh(f"{APP}; {ADD}; echo typo >app/other; {edit}", status=1)
+        expect("already failed" in said and load(site[1] / "app/main") == "good\n", said)
+        said = a.sh(f"{edit} --check true; etcfs undo --yes /etc/app/main")
+        expect("saved anyway" in said and load(site[1] / "app/main") == "good\n", said)
 
 
 def restore_names_the_local_edits_that_it_does_not_undo(site):
@@ -100,7 +103,7 @@ def restore_brings_back_a_deleted_account_and_no_other(site):
             wait_users("late")
             expect("nothing to do" in a.sh(f"etcfs restore {source} --users sudo"), "deleted users get no membership")
             a.sh(f"etcfs restore {source} --users late", status=3)
-            a.sh(f"etcfs restore {source} --dry-run --users anna; etcfs restore {source} -m rehired --users ann")
+            a.sh(f"etcfs restore {source} --dry-run --users anna; etcfs restore {source} -y -m rehired --users ann")
             wait_users("ann", "late")
             expect(b.sh("id ann; getent shadow ann") == ann, "she has her password and her groups")
         a.sh(f"etcfs restore --yes --at {before} --users")

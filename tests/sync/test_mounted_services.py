@@ -170,7 +170,7 @@ def a_wrapper_fails_with_its_instance(site):
         a.sh("etcfs service remove app; test ! -e $ROOT/units/enabled; rmdir systemd/system")
 
 
-def commands_run_the_check_unless_it_was_already_failing(site):
+def commands_run_the_check_of_the_service(site):
     with _machine(site) as a:
         a.sh("echo typo | tee $ROOT/bad >app/conf")
         bad = site[1].status()["revision"]
@@ -182,8 +182,8 @@ def commands_run_the_check_unless_it_was_already_failing(site):
             expect("the check" in a.sh(command, 1) and load(site[1] / "app/conf") == "good\n", f"{command} is stopped")
         said = a.sh("cd -P app; mv conf ../linked; ln -s ../linked conf; etcfs apply $ROOT/bad --to /linked", 1)
         expect("the check" in said, f"so is a change behind a link: {said}")
-        said = a.sh("echo typo >app/conf; etcfs apply $ROOT/good --to /app/other")
-        expect("saved anyway" in said, said)
+        said = a.sh("echo typo >app/conf; etcfs apply $ROOT/good --to /app/other", 1)
+        expect("already failed" in said, said)
 
 
 def add_keeps_text_as_it_is_and_refuses_what_cannot_work(site):

@@ -20,7 +20,7 @@ def _install(machine, name, text):
 
 
 def _deploy(ci, text):
-    ci.sh(f"cd $ROOT; mkdir -p sites; echo {text} >sites/a.conf; {DEPLOY}")
+    ci.sh(f"cd $ROOT; umask 0; mkdir -p sites; echo {text} >sites/a.conf; {DEPLOY}")
 
 
 def _deploy_later(ci, server, text):

@@ -220,9 +220,23 @@ def keys_that_fit_in_no_copy_stay_as_they_are(cluster):
         n1.etcfs("del", "-r", path)
 
 
+def an_edit_creates_only_what_was_saved(cluster):
+    n1 = cluster[1]
+    sh("mkdir saved && echo old >saved/conf && echo old >saved/kept~", cwd=n1.mount)
+    with editor(n1, "true"):
+        expect("nothing to do" in n1.etcfs("edit", "/saved/typo"), "quitting creates no file")
+    with editor(n1, ': >"$1"'):
+        n1.etcfs("edit", "/saved/empty")
+    with editor(n1, 'cd "$1"; cp conf conf~; touch .conf.swp "#conf#"; echo new | tee conf kept~'):
+        said = n1.etcfs("edit", "/saved")
+    expect(sorted(os.listdir(n1 / "saved")) == ["conf", "empty", "kept~"] and "conf~ was not saved" in said, said)
+    expect(load(n1 / "saved/conf") == load(n1 / "saved/kept~") == "new\n", said)
+
+
 if __name__ == "__main__":
     run(SteadyCluster(3), keys_that_fit_in_no_copy_stay_as_they_are, diff_shows_differences_like_diff_1,
         a_time_means_the_newest_revision_at_that_time, the_log_of_a_directory_has_all_changes_below_it,
         an_edit_is_one_revision, an_editor_may_have_quotes, an_edit_never_overwrites_a_change_by_others,
-        a_failed_edit_changes_nothing_and_keeps_the_copy, needs=["setfattr", "etcdctl", "setpriv", "patch"],
+        a_failed_edit_changes_nothing_and_keeps_the_copy, an_edit_creates_only_what_was_saved,
+        needs=["setfattr", "etcdctl", "setpriv", "patch"],
         exhaustive=[keys_that_fit_in_no_copy_stay_as_they_are])

@@ -92,11 +92,10 @@ def a_tree_that_needs_a_second_request_is_imported(cluster):
             (part / f"f{number}").write_text(f"{number}", encoding="ascii")
         sh(f"mv d16/f{REQUEST_FILES + 1} d16/z && ln -f d16/z d00/f1", cwd=folder)
         command = f"'{BUILDDIR}/etcfs' --data-dir {n1.data} import {folder} --to /second"
-        said = sh(f"{command} --check true", status=1)
-        expect("cannot run --check" in said and not os.path.exists(n1 / "second"), f"no check is skipped:\n{said}")
-        said = sh(command, env={"GLIBC_TUNABLES": "glibc.malloc.mmap_threshold=4096"})
-        expect("need several revisions" in said and "not checked, because the changed files are too many" in said,
-               f"it warns that the change is neither atomic nor checked:\n{said}")
+        said = sh(f"{command} --check 'test 1'", status=1)
+        expect("cannot be checked" in said and not os.path.exists(n1 / "second"), f"no check is skipped:\n{said}")
+        said = sh(f"{command} --check true", env={"GLIBC_TUNABLES": "glibc.malloc.mmap_threshold=4096"})
+        expect("need several revisions" in said, f"it warns that the change is not atomic:\n{said}")
         _check_small_changes(n1, folder, command)
     names = [name for name in n1.etcfs("ls", "--recursive", "/second").split() if not name.endswith("/")]
     expect(len(names) == REQUEST_FILES + 100, f"{len(names)} files were imported")
@@ -111,7 +110,9 @@ def _check_small_changes(n1, folder, command):
 
     before, apart = now(n1), "d00/f2 d16/f16480"
     append("near", "d00/f2 d00/f3")
-    said = sh(f"{command} --check true")
+    said = sh(f"{command} --check 'echo unchecked | tee {folder}/d00/f2 {folder}/d00/f4'")
+    expect(load(n1 / "second/d00/f2") == "2near\n" and load(n1 / "second/d00/f4") == "4", "it saves what was checked")
+    sh(f"cp -a {n1 / 'second/d00'}/f[24] d00", cwd=folder)
     expect(now(n1) == before + 1 and "several revisions" not in said, f"one request is one revision:\n{said}")
     append("apart", apart)
     has_both = f'cd "{n1 / "second"}" && test $(grep -l apart {apart} | wc -l) = 2'
@@ -120,8 +121,8 @@ def _check_small_changes(n1, folder, command):
     said = sh(f"{command} --check '{has_both}'")
     expect(now(n1) == before + 3 and "need several revisions" in said, f"it warns that they are not atomic:\n{said}")
     append("linked", "d00/f1")
-    said = sh(f"{command} --check true", status=1)
-    expect("cannot run --check, because the hard links d00/f1 and d16/z" in said and now(n1) == before + 3,
+    said = sh(f"{command} --check 'test 1'", status=1)
+    expect("cannot be checked: the hard links d00/f1 and d16/z" in said and now(n1) == before + 3,
            f"a check would see the old content under the second name:\n{said}")
 
 
@@ -159,7 +160,7 @@ def what_cannot_be_imported_is_said_first(cluster):
     with socket.socket(socket.AF_UNIX) as here:
         here.bind(str(source / "socket"))
     before = now(n1)
-    said = n1.etcfs("import", "--yes", "--delete", source, "--to", "/odd", status=1)
+    said = n1.etcfs("import", "--delete", source, "--to", "/odd", status=1)
     for part in ("large: file too large (1.0 MiB; etcfsd's --max-file-size", "socket: sockets cannot", "--yes"):
         expect(part in said, said)
     typed(n1, "import", source, "--to", "/odd", answer="n", status=1)

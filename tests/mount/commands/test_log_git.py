@@ -339,6 +339,29 @@ def a_restored_or_new_cluster_continues_the_repository(cluster):
         expect("does not continue" in begin_again(restore=None), "so has a new cluster")
 
 
+def private_files_are_exported_only_on_request(cluster):
+    def exported():
+        return sorted(name.removeprefix("private/") for name in export.in_git("etcfs"))
+
+    export = Export(cluster, "private")
+    export.sh("mkdir later closed; mkdir -m 700 opened; echo public | tee public opened/file; chmod 755 opened; "
+              "echo SECRET | tee key listed closed/key; chmod 600 key; chmod 700 closed; setfacl -m u:7:- listed; "
+              "echo SECRET | install -m 600 /dev/stdin gone; mkdir -m 700 old; echo SECRET >old/key; rm -r gone old; "
+              "echo public >later/file")
+    said = export.run()
+    expect(all(said.count(f"/private/{name}: it is private") == 1 for name in ("key", "listed", "closed/key")), said)
+    expect("SECRET" not in export.git("log", "-p"), "no commit has a secret")
+    expect(exported() == ["later/file", "opened/file", "public"], exported())
+    export.sh("chmod 700 later; echo SECRET >later/file")
+    export.run()
+    expect(exported() == ["opened/file", "public"] and "SECRET" not in export.git("log", "-p"), exported())
+    export.sh("echo more >>public")
+    export.run("--with-secrets")
+    export.expect_faithful(export.commits()[-1:])
+    said = cluster[1].etcfs("log", "--git", cluster.folder / "below.git", "/private/closed/key", status=3)
+    expect("it is private" in said, f"a directory above the path protects it too: {said}")
+
+
 if __name__ == "__main__":
     OTHERS = [odd_names_are_exported_or_left_out, a_name_can_be_both_a_file_and_a_directory, large_changes_are_whole,
               authors_and_messages_are_kept, an_interrupted_export_continues, a_second_export_waits_for_the_first,
@@ -348,5 +371,5 @@ if __name__ == "__main__":
               the_remains_of_an_interrupted_first_export_are_repaired,
               the_first_export_survives_a_full_disk_and_a_power_cut, a_restored_or_new_cluster_continues_the_repository]
     run(SteadyCluster(1, election_timeout="1s"), each_revision_becomes_a_commit, no_key_changes_what_git_shows,
-        a_repository_that_others_can_modify_is_refused, *OTHERS, needs=["git", "etcdctl"], exhaustive=OTHERS,
-        prepare=lambda: enter_namespace("--mount"))
+        a_repository_that_others_can_modify_is_refused, private_files_are_exported_only_on_request, *OTHERS,
+        needs=["git", "etcdctl", "setfacl"], exhaustive=OTHERS, prepare=lambda: enter_namespace("--mount"))

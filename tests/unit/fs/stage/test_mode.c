@@ -20,9 +20,9 @@ static void a_write_clears_the_set_id_bits(void **state)
 static void only_the_requested_attributes_change(void **state)
 {
 	struct attr attr = {.mode = S_IFREG | 0644, .uid = 1, .gid = 2, .atime_ns = 10, .mtime_ns = 20, .ctime_ns = 30};
-	struct stat asked = {.st_mode = 0600, .st_uid = 9, .st_mtim = {.tv_sec = 5, .tv_nsec = 7}};
-	mode_set_attr(&attr, &asked, FUSE_SET_ATTR_MODE | FUSE_SET_ATTR_MTIME, 99);
-	assert_int_equal(attr.mode, S_IFREG | 0600);
+	struct stat asked = {.st_uid = 9, .st_mtim = {.tv_sec = 5, .tv_nsec = 7}};
+	mode_set_attr(&attr, &asked, FUSE_SET_ATTR_MTIME, 99);
+	assert_int_equal(attr.mode, S_IFREG | 0644);
 	assert_int_equal(attr.uid, 1);
 	assert_int_equal(attr.atime_ns, 10);
 	assert_int_equal(attr.mtime_ns, 5000000007);
@@ -56,13 +56,13 @@ static void a_time_out_of_range_becomes_the_nearest_valid_one(void **state)
 static void a_directory_with_the_sgid_bit_gives_its_group(void **state)
 {
 	const struct attr plain = {.mode = S_IFDIR | 0755, .gid = 7}, sgid = {.mode = S_IFDIR | 02755, .gid = 7};
-	struct mode_new file = {.mode = S_IFREG | 0644, .gid = 3}, directory = {.mode = S_IFDIR | 0755, .gid = 3};
+	struct attr_new file = {.mode = S_IFREG | 0644, .gid = 3}, directory = {.mode = S_IFDIR | 0755, .gid = 3};
 	struct arena arena;
 	arena_init(&arena);
-	assert_int_equal(mode_new_attr(&file, &plain, &arena).gid, 3);
-	assert_int_equal(mode_new_attr(&file, &sgid, &arena).gid, 7);
-	assert_int_equal(mode_new_attr(&file, &sgid, &arena).mode, S_IFREG | 0644);
-	assert_int_equal(mode_new_attr(&directory, &sgid, &arena).mode, S_IFDIR | 02755);
+	assert_int_equal(attr_of_new(&file, &plain, &arena).gid, 3);
+	assert_int_equal(attr_of_new(&file, &sgid, &arena).gid, 7);
+	assert_int_equal(attr_of_new(&file, &sgid, &arena).mode, S_IFREG | 0644);
+	assert_int_equal(attr_of_new(&directory, &sgid, &arena).mode, S_IFDIR | 02755);
 	arena_fini(&arena);
 }
 
