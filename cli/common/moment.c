@@ -14,6 +14,7 @@
 #include "base/memory.h"
 #include "base/quantity.h"
 #include "base/when.h"
+#include "cli/common/command.h"
 
 enum moment_zone { MOMENT_LOCAL, MOMENT_UTC };
 enum { MOMENT_ZONE_STEP_S = 15 * 60 }; /* time zones differ by multiples of this */
@@ -75,44 +76,52 @@ static const char *moment_utc(int64_t time_ns, struct arena *arena)
 	return arena_dup_string(arena, bytes_of_string(calendar_rfc3339(time_ns, 9).text));
 }
 
-/* A date with a time is UTC, as in the output of etcfs log, but date(1) reads all other forms as local time. So if the
- * text names no zone, and the choice matters on this machine, this says which one was assumed. */
-static void moment_say_zone(const char *text, int64_t time_ns, struct arena *arena)
+/* The history and the mount read a date in the ISO form as UTC, but a person on this machine may mean local time. */
+static enum cli_exit moment_refuse_without_zone(const char *text, struct arena *arena)
+{
+	char digits[32];
+	struct when as_utc;
+	if (when_parse(arena_format(arena, "%sZ", text), 0, &as_utc) != ERR_OK)
+		return EXIT_OK;
+	moment_ask_date(text, MOMENT_LOCAL, digits, sizeof digits);
+	/* date(1) refuses a local time that a change to summer time skips. */
+	int64_t local_ns = strtoll(digits, NULL, 10) ?: as_utc.time_ns;
+	const struct calendar_text offset = calendar_local("%z", local_ns / (int64_t)CLOCK_NS_PER_S);
+	if (strcmp(offset.text, "+0000") == 0)
+		return EXIT_OK;
+	const char *clock = strchr(text, ':') != NULL ? "" : "T00:00";
+	return command_fail(EXIT_USAGE, "'%s' has no time zone; write '%s%sZ' for UTC, or '%s%s%s' for local time",
+	                    text, text, clock, text, clock, offset.text);
+}
+
+/* date(1) reads all other forms as local time. This says so if the text names no zone, and the choice matters. */
+static void moment_say_zone(const char *text, int64_t time_ns)
 {
 	int64_t time_s = time_ns / (int64_t)CLOCK_NS_PER_S;
-	const struct calendar_text local = calendar_local("%Y-%m-%d %H:%M:%S %Z", time_s);
-	struct when when;
 	char digits[32];
 	if (strcmp(calendar_local("%z", time_s).text, "+0000") == 0)
 		return;
-	if (when_parse(text, 0, &when) == ERR_OK) {
-		if (when_parse(arena_format(arena, "%sZ", text), 0, &when) == ERR_OK)
-			command_fail(EXIT_OK, "note: '%s' has no time zone, so UTC is assumed (%s in local time)", text,
-			             local.text);
-		return;
-	}
 	moment_ask_date(text, MOMENT_UTC, digits, sizeof digits);
 	int64_t utc_s = strtoll(digits, NULL, 10) / (int64_t)CLOCK_NS_PER_S;
 	/* "04:07 UTC" names its zone, but the two results are a day apart while the local date is not that of UTC. */
 	if (utc_s > 0 && (llabs(utc_s - time_s) + MOMENT_ZONE_STEP_S / 2) % MOMENT_DAY_S >= MOMENT_ZONE_STEP_S)
-		command_fail(EXIT_OK, "note: '%s' has no time zone, so local time is assumed: %s", text, local.text);
+		command_note("note: '%s' has no time zone, so local time is assumed: %s", text,
+		             calendar_local("%Y-%m-%d %H:%M:%S %Z", time_s).text);
 }
 
 static enum cli_exit moment_parse(const char *text, struct arena *arena, struct moment *ret_moment)
 {
 	struct when when;
 	struct moment moment = {.when = text};
-	enum cli_exit status = EXIT_OK;
-	if (when_parse(text, clock_wall_ns(), &when) != ERR_OK)
-		status = moment_of_date(text, arena, &moment.time_ns);
-	else if (when.kind == WHEN_TIME)
+	if (when_parse(text, clock_wall_ns(), &when) != ERR_OK) {
+		TRY_EXIT(moment_of_date(text, arena, &moment.time_ns));
+		moment_say_zone(text, moment.time_ns);
+	} else if (when.kind == WHEN_TIME) {
+		TRY_EXIT(moment_refuse_without_zone(text, arena));
 		moment.time_ns = when.time_ns;
-	if (status != EXIT_OK)
-		return status;
-	if (moment.time_ns != 0) {
-		moment_say_zone(text, moment.time_ns, arena);
-		moment.when = moment_utc(moment.time_ns, arena);
 	}
+	if (moment.time_ns != 0)
+		moment.when = moment_utc(moment.time_ns, arena);
 	*ret_moment = moment;
 	return EXIT_OK;
 }

@@ -71,14 +71,16 @@ static enum cli_exit guess_writes_plan(const struct revert *revert, int64_t revi
 	return EXIT_OK;
 }
 
-/* Two administrators who answer the same alarm would otherwise bring the mistake back. A rollout reverts files in the
- * same revision in which it records that in its plan. */
+/* Two administrators who answer the same alarm, or a script that runs twice, would otherwise bring the mistake back. A
+ * rollout reverts files in the same revision in which it records that in its plan. */
 static enum cli_exit guess_doubt_revert(const struct revert *revert, const char **ret_doubt)
 {
 	const Etcfs__Control__Change *change = revert->edit.changes[0];
 	bool writes_plan;
-	if (change_find_undone(change, revert->arena).first != 0 && !caller_has_made(&revert->caller, change))
-		*ret_doubt = "the newest edit is somebody else's undo, so this would bring a mistake back";
+	if (change_find_undone(change, revert->arena).first != 0)
+		*ret_doubt = caller_has_made(&revert->caller, change)
+		                 ? "the newest edit is your own undo, so this would bring that change back"
+		                 : "the newest edit is somebody else's undo, so this would bring a mistake back";
 	if (scope_holds(BYTES_LITERAL(CONTROL_PLANS), revert->path))
 		return EXIT_OK;
 	TRY_EXIT(guess_writes_plan(revert, change->revision, &writes_plan));

@@ -12,5 +12,6 @@ enum cli_exit undo_parse_range(const char *text, struct edit *edit) MUST_USE;
 enum cli_exit undo_select(struct revert *revert, struct edit_reader *reader) MUST_USE;
 /* Warns if the range in --edit begins or ends inside an edit. */
 enum cli_exit undo_warn_of_fragment(const struct revert *revert) MUST_USE;
-/* If the newest edit is not the caller's, but a recent one is, prints the command that undoes that one. */
-enum cli_exit undo_suggest_own_edit(const struct revert *revert) MUST_USE;
+/* For a caller who cannot be asked: if the newest edit is not theirs, but a recent one is, this prints the command for
+ * each choice. It then fails, except in a dry run without --yes. */
+enum cli_exit undo_offer_own_edit(const struct revert *revert) MUST_USE;

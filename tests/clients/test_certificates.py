@@ -172,12 +172,12 @@ def new_files_of_a_remote_administrator_belong_to_root(certified):
 def remote_administrators_are_told_apart_by_their_certificates(certified):
     save(certified[1] / "alarm", "good")
     certified[1].etcfs("put", "/alarm", "bad")
-    for name, status, text in ("first", 0, "good"), ("second", 1, "good"), ("first", 0, "bad"):
+    for name, status, text in ("first", 0, "undid"), ("second", 1, "somebody else's undo"), ("first", 1, "your own"):
         if not (certified.made / name).exists():
             certified.cert(f"user --admin {name}")
         said = certified.etcfs("undo", "--yes", "/alarm", status=status,
                                identity=["--certificates", certified.made / name])
-        expect(certified[1].etcfs("get", "/alarm") == text, f"only one's own undo is undone: {said}")
+        expect(certified[1].etcfs("get", "/alarm") == "good" and text in said, said)
 
 
 def a_watch_is_told_from_afar(certified):

@@ -78,7 +78,7 @@ def nginx_follows_the_files_of_another_machine(site):
     for command in ("etcfs rollout /sites", "etcfs health"):
         for text in ("bad.conf", "etcfs undo /sites"):
             wait_for(site[1], command, text)
-    paste(site[1], confirmed(block(SOFTWARE, "Bad edits", "etcfs undo")))
+    paste(site[2], confirmed(block(SOFTWARE, "Bad edits", "etcfs undo")))
     site[1].run("etcfs rollout --wait /sites")
     expect("nginx -t" in site[2].run("etcfs service"), "the service is listed")
     site[2].run(f"etcfs service remove nginx && rm {folder}/override.conf && rmdir {folder} && "

@@ -92,7 +92,7 @@ def go_through_daily_use(site, files):
     for _, path in files:
         site[3].run(f"echo '{{ typo' >>{path}")
         expect("check_failed" in site[1].run(f"etcfs rollout --wait {path}", 1), f"the typo in {path} is found")
-        paste(site[1], confirmed(block(SOFTWARE, "Bad edits", "etcfs undo")).replace("/sites", path))
+        paste(site[3], confirmed(block(SOFTWARE, "Bad edits", "etcfs undo")).replace("/sites", path))
         site[1].run(f"touch {path}")
     expect_served(site, files, number)
     expect((runs(site[1]), runs(site[2])) == before, "neither a typo, its undo nor a new time restarts a service")

@@ -5,6 +5,7 @@ import collections
 import itertools
 import json
 import os
+import shlex
 import stat
 
 from lib.cluster import SteadyCluster
@@ -73,6 +74,11 @@ class Team(SteadyCluster):
 
     def undo(self, *words, status=0):
         return self[1].etcfs("undo", "--yes", *words, status=status)
+
+    def undo_newest(self, *words, status=0):
+        """As somebody who has no edit of their own, and therefore no choice."""
+        command = shlex.join(map(str, [BUILDDIR / "etcfs", "--data-dir", self[1].data, "undo", "--yes", *words]))
+        return sh(logged_in(next(self.numbers), command), status=status, seconds=200)
 
     def expect_files(self, wanted, what):
         wrong = differences(snapshot(self.top), wanted)

@@ -37,7 +37,8 @@ def _expect_undone(team, start, mistake, later):
 
 def _expect_refused(team, words, *reasons, status=1):
     before = team.revision()
-    said = team.undo(*words, status=status).replace(f"{team.key}/", "")
+    undo = team.undo if "--edit" in words else team.undo_newest
+    said = undo(*words, status=status).replace(f"{team.key}/", "")
     expect(all(reason in said for reason in reasons) and team.revision() == before, f"{reasons}: {said}")
     return said
 
@@ -69,7 +70,7 @@ def attributes_links_and_plain_keys_come_back(team):
     for mistake in ("chown -R 5 .", "rm -r f link implicit", "rm implicit/key", "mv implicit other",
                     "etcfs del -r $KEY", "etcfs put $KEY/implicit/key 2", "etcfs put $KEY/new/key 1"):
         team.edit(mistake)
-        team.undo(team.key)
+        team.undo_newest(team.key)
         team.expect_files(start, mistake)
         expect((team.top / "f").samefile(team.top / "link"), f"the hard link has survived {mistake}")
     mistake = team.edit("setfattr -x user.a f; setfattr -n user.b -v 2 f")
@@ -114,7 +115,7 @@ def a_range_means_its_first_author(team):
     _expect_refused(team, ["--edit", revisions, f"{team.key}/g"], "changed nothing under", status=3)
     team.undo("--edit", revisions)
     expect(load(team.top / "f") == load(team.top / "g") == load(team.top / "sub/h").replace("5", "5b"), "only b stays")
-    expect("nothing to do" in team.undo("--edit", revisions), "it has been undone already")
+    expect("nothing was undone" in team.undo("--edit", revisions, status=1), "it has been undone already")
 
 
 def nothing_outside_the_path_changes(team):
@@ -137,7 +138,7 @@ def a_new_file_goes_without_leaving_its_temporary_file(team):
     start = snapshot(team.top)
     for temporary, by_range in itertools.product((".new.Ab12Cd", "new.tmp"), (False, True)):
         team.edit(f"cp f {temporary}; mv {temporary} new")
-        team.undo(typed(team[1], "log", f"{team.key}/new").split()[0] if by_range else f"{team.key}/new")
+        team.undo_newest(typed(team[1], "log", f"{team.key}/new").split()[0] if by_range else f"{team.key}/new")
         team.expect_files(start, temporary)
     team.edit("rm f; echo saved >f; mv f new")
     _expect_refused(team, [f"{team.key}/new"], "outside the path")
@@ -154,18 +155,20 @@ def a_link_is_not_silently_taken_for_its_target(team):
     expect(os.listdir(team.top) == ["f"], "the advised option undoes the edit of the link")
 
 
-def only_ones_own_undo_is_undone_without_a_range(team):
+def an_undo_is_undone_only_with_a_range(team):
     team.begin("echo good >f")
     team.edit("echo bad >f")
-    for login, node, status, text in ((7001, 1, 0, "good"), (7002, 1, 1, "good"), (7001, 2, 0, "bad")):
-        said = sh(logged_in(login, f"{_undo_on(team[node])} -m {'x' * 4090} {team.key}"), status=status)
-        expect(load(team.top / "f") == f"{text}\n" and ("somebody else's undo" in said) == bool(status), said)
+    for login, node, reason in ((7001, 1, ""), (7002, 1, "somebody else's undo"), (7001, 2, "your own undo")):
+        said = sh(logged_in(login, f"{_undo_on(team[node])} -m {'x' * 4090} {team.key}"), status=int(bool(reason)))
+        expect(load(team.top / "f") == "good\n" and reason in said, said)
+    team.undo(*said.split("add ")[-1].split(), team.key)
+    expect(load(team.top / "f") == "bad\n", "the advised option undoes the undo")
 
 
 def a_person_skips_a_save_that_changed_nothing(team):
     team.begin("echo good >f")
     team.edit(f"{VIM} -c s/good/bad/ -c w -c wq f")
-    _expect_refused(team, [team.key], "this edit has changed nothing", status=0)
+    _expect_refused(team, [team.key], "nothing was undone")
     typed(team[1], "undo", team.key, answer="y")
     expect(load(team.top / "f") == "good\n", "the typo is undone")
 
@@ -175,8 +178,7 @@ def a_key_that_was_put_back_and_then_revoked_stays_revoked(team):
     for removal, repair in itertools.product(("rm keys", "sed -i /bert/d keys"), repairs):
         team.begin("printf 'ssh-rsa AAAA %s\\n' anna bert >keys")
         revisions = team.edit(removal)
-        team.edit("echo unrelated >>keys")
-        team.undo(team.key)
+        team.undo(team.edit("echo unrelated >>keys"))
         team.edit("[ ! -e keys ] || sed -i s/absent/x/ keys")
         team.edit(repair) if repair else team.undo(revisions)
         team.edit(removal, node=2)
@@ -235,7 +237,7 @@ def the_cost_follows_the_edit(team):
     expect(calls <= small + 3, f"{calls} calls beside nine pages of other files, and {small} without them")
     team.edit(f"etcfs import --to $KEY {source}")
     team.edit(f"etcfs apply --delete --to $KEY {team.top / 'a'}")
-    team[1].etcfs("undo", "--yes", "--json", team.key, seconds=200)
+    team.undo_newest("--json", team.key)
     expect(len(os.listdir(team.top)) == 9002, "9,000 files come back in an existing directory")
 
 
@@ -243,10 +245,10 @@ def editors_files_and_leased_keys_are_left_alone(team):
     team.begin("echo good >f; echo open >.f.swp")
     for script in ("echo bad >f; rm .f.swp", "echo open >.g.swp", "touch .", "etcfs put --ttl 1h $KEY/leased 1"):
         team.edit(script)
-    team.undo(team.key)
+    team.undo_newest(team.key)
     expect(load(team.top / "f") == "good\n" and sorted(os.listdir(team.top)) == [".g.swp", "f", "leased"], "only f")
     team.edit("sed -i s/absent/x/ f")
-    _expect_refused(team, [team.key], "this edit has changed nothing", status=0)
+    _expect_refused(team, [team.key], "nothing was undone")
 
 
 def it_shows_the_edit_and_asks(team):
@@ -262,7 +264,8 @@ def it_shows_the_edit_and_asks(team):
     said = typed(node, "undo", "-m", "Typo", "--check", f"grep -q good {team.top}/f", team.key, answer="y")
     expect(re.search(r"(?s)n2  root for uid.*-bad\n\+good\n.*\[y/N\]", said), said)
     expect(re.fullmatch(rf"Typo\nUndo edit \S*{revision} by root for uid \d+ on n2", team.edits()[0]["message"]), said)
-    expect(json.loads(team.undo("--json", team.key))["changes"][0]["key"] == f"{team.key}/f", "JSON names the file")
+    expect(json.loads(team.undo("--json", team.revision()))["changes"][0]["key"] == f"{team.key}/f",
+           "JSON names the file")
 
 
 def an_edit_needs_no_option_unless_a_file_has_its_name(team):
@@ -274,9 +277,10 @@ def an_edit_needs_no_option_unless_a_file_has_its_name(team):
     revisions = team.edit("rm f g")
     team.undo(revisions, f"{team.key}/f")
     team.edit(f"touch {revisions}")
-    for names in ({"f", "sub"}, {"f", "sub", revisions}):
-        team[1].etcfs("undo", "--yes", revisions, cwd=team.top)
-        expect(set(os.listdir(team.top)) == names, "the word means the file, even after that has been removed")
+    team[1].etcfs("undo", "--yes", revisions, cwd=team.top)
+    expect(set(os.listdir(team.top)) == {"f", "sub"}, "the word means the file")
+    said = team[1].etcfs("undo", "--yes", revisions, cwd=team.top, status=1)
+    expect("your own undo" in said, "it does even after the file has been removed")
     _expect_refused(team, [team.key, team.key], "unexpected argument", status=2)
 
 
@@ -371,9 +375,10 @@ def random_edits_are_undone_exactly(team):
         before = snapshot(team.top)
         script = _random_edit(chance, before, number)
         revisions, after = team.edit(script, node=chance.randint(1, 2)), snapshot(team.top)
-        for wanted in (before, after):
-            team.undo(team.key)
-            team.expect_files(wanted, script)
+        team.undo_newest(team.key)
+        team.expect_files(before, script)
+        team.undo("--edit", team.revision(), team.key)
+        team.expect_files(after, script)
         history.append((revisions, _changed_parts(before, after)))
         if number % 2:
             revisions, parts = chance.choice(history[-6:-1])
@@ -381,7 +386,8 @@ def random_edits_are_undone_exactly(team):
             outcomes.add(is_conflict := "conflict: " in said)
             changed = _changed_parts(after, snapshot(team.top))
             is_quiet = not re.search("etcfs: (?!warning: .* becomes readable by )", said)
-            expect(not changed if is_conflict else changed <= parts and is_quiet, f"{changed}: {said}")
+            expect(not changed if is_conflict or "nothing was undone" in said else changed <= parts and is_quiet,
+                   f"{changed}: {said}")
     expect(outcomes == {True, False}, "some older edits were undone, and some had conflicts")
 
 
@@ -401,7 +407,7 @@ if __name__ == "__main__":
         an_edit_needs_no_option_unless_a_file_has_its_name, the_question_points_to_the_callers_own_edit,
         a_new_file_goes_without_leaving_its_temporary_file, a_link_is_not_silently_taken_for_its_target,
         a_key_that_was_put_back_and_then_revoked_stays_revoked, undoing_a_chmod_does_not_excuse_the_edits_after_it,
-        only_ones_own_undo_is_undone_without_a_range, a_person_skips_a_save_that_changed_nothing,
+        an_undo_is_undone_only_with_a_range, a_person_skips_a_save_that_changed_nothing,
         a_person_can_undo_the_files_without_conflicts, the_log_advises_a_command_for_the_listed_files,
         it_commits_only_if_the_files_are_as_shown, other_questions_do_not_cover_later_changes_either,
         mistaken_commands_get_advice, random_edits_are_undone_exactly, a_partly_compacted_edit_is_refused,

@@ -12,7 +12,7 @@ from lib.synced import Site
 from lib.users import logged_in
 
 FIRST, LAST = map(int, os.environ.get("TEST_SEEDS", "1-40").split("-"))
-RULES = 12
+RULES = 15
 
 
 def no_history_breaks_a_rule(site):

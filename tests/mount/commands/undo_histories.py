@@ -52,6 +52,11 @@ def regular(tree):
     return sorted(name for name, file in tree.items() if stat.S_ISREG(file.mode))
 
 
+def above(name):
+    parts = name.split("/")
+    return ["/".join(parts[:end]) for end in range(1, len(parts))]
+
+
 def copies(tree, names=None):
     """How often the files contain each marked line."""
     texts = (tree[name].text for name in regular(tree) if names is None or name in names)
@@ -80,9 +85,7 @@ def _permits(file, reader, right):
 
 def readable(tree, reader):
     def can_read(name):
-        parts = name.split("/")
-        return _permits(tree[name], reader, 4) and all(_permits(tree["/".join(parts[:end])], reader, 1)
-                                                       for end in range(1, len(parts)))
+        return _permits(tree[name], reader, 4) and all(_permits(tree[each], reader, 1) for each in above(name))
     return marks(tree, [name for name in regular(tree) if can_read(name)])
 
 
@@ -93,6 +96,7 @@ class OnMount:
     """Edits and undos happen on any node."""
 
     has_terminal = True
+    node = None  # If it is set, everything happens there.
 
     def __init__(self, site, chance, seed):
         self.site, self.chance, self.key = site, chance, f"/h{seed}"
@@ -102,7 +106,7 @@ class OnMount:
         return snapshot(self.site[1] / self.key[1:])
 
     def _command(self, login, script):
-        node = self.chance.choice(self.site.nodes)
+        node = self.node or self.chance.choice(self.site.nodes)
         return ["env", f"PATH={BUILDDIR}:{os.environ['PATH']}", f"ETCFS_DATA_DIR={node.data}", "sh", "-ec",
                 f"echo {login} >/proc/self/loginuid; cd {node.mount}{self.key}; {script}"]
 
@@ -163,12 +167,13 @@ class Editor:
 
     CONTENT = "append append replace delete delete retype retype create rm mv copy unchanged"
     KINDS = {"keys": CONTENT + " retype retype delete", "sudoers": CONTENT + " retype retype delete",
-             "conf": CONTENT + " link link every chmod hardlink folder",
-             "secrets": "append replace delete create rm mv chmod chmod chgrp chown acl acl hardlink folder close "
-                        "close"}
+             "conf": CONTENT + " link link every chmod hardlink folder folder nest rmtree",
+             "secrets": "append replace delete create rm mv chmod chmod chgrp chown acl acl hardlink folder folder "
+                        "close close nest rmtree"}
     SEQUELS = {"delete": "retype chmod", "rm": "retype", "retype": "delete rm", "copy": "rm delete",
                "chmod": "replace", "chgrp": "replace", "chown": "replace", "acl": "replace", "close": "replace create",
-               "replace": "chmod close acl unchanged", "append": "unchanged", "mv": "rm replace"}
+               "replace": "chmod close acl unchanged", "append": "unchanged", "mv": "rm replace",
+               "nest": "folder close", "folder": "replace rm close folder"}
 
     def __init__(self, chance, theme, is_synced):
         self.chance, self.theme, self.numbers, self.homes = chance, theme, itertools.count(1), {}
@@ -193,12 +198,42 @@ class Editor:
         first = "sudoers.d" if self.theme == "sudoers" else "one"
         lines = 7 if self.theme == "conf" else 2
         script = [f"mkdir {first} two", *(self._new(f"{first}/{name}", lines) for name in "ab")]
+        if self.theme in ("conf", "secrets"):
+            script += ["mkdir -p one/in/deep", self._new("one/in/c", lines), self._new("one/in/deep/d", lines)]
         if self.theme == "conf":
             script.append("ln -s ../one/a two/link")
         if self.theme == "secrets":
-            script += [self._permissions(kind, name, "/" not in name)
-                       for name in ("one", "one/a", "one/b") for kind in ("chgrp", "chmod")]
+            script += [self._permissions(kind, name, name in ("one", "one/in"))
+                       for name in ("one", "one/in", "one/a", "one/b") for kind in ("chgrp", "chmod")]
         return "; ".join(script)
+
+    def _reshape(self, kind, directory, directories, names):
+        """Creates, moves or removes a directory at any depth. Sync would hold the removal of the last file."""
+        new = f"d{next(self.numbers)}"
+        if kind == "rmtree" and any(directory not in above(name) for name in names):
+            return f"rm -r {directory}"
+        if kind == "folder":
+            parents = ["", *(f"{other}/" for other in directories if directory not in (other, *above(other)))]
+            return f"mv {directory} {self.chance.choice(parents)}{new}"
+        self.name = f"{directory}/{new}/f"
+        return f"mkdir {directory}/{new}; {self._new(self.name, 2)}"
+
+    def leak(self, tree):
+        """Returns three scripts: a secret is stored behind one barrier, it is removed, and the barrier falls."""
+        choose, name = self.chance.choice, self.chance.choice(regular(tree))
+        way = [name, *above(name)]
+        barrier = choose(way)
+        private, public, right = ("600", "644", "r") if barrier == name else ("700", "755", "rx")
+        opened = f"chmod 755 {' '.join(way[1:])}; chmod 644 {name}; setfacl -b {' '.join(way)}"
+        openings = [f"chmod {public} {barrier}", f"chown 111 {barrier}",
+                    f"chgrp 4 {barrier}; chmod g+{right} {barrier}"]
+        if "acl" in self.kinds:
+            openings.append(f"setfacl -m u:101:{right} {barrier}")
+        removals = [f"sed -i '$d' {name}", f"sed -i '$c {self.line()}' {name}"]
+        if barrier != name and len(regular(tree)) > 1:
+            removals += [f"rm {name}"] * 2
+        return (f"{opened}; chown 0:0 {barrier}; chmod {private} {barrier}; echo '{self.line()}' >>{name}",
+                choose(removals), choose(openings))
 
     def next(self, tree):
         """Returns a script, and the link through which it saves, if any."""
@@ -216,6 +251,8 @@ class Editor:
             return f"echo '{self.line(mark)}' >>{self.name}", None
         if kind == "create" or not names:
             return self._new(new), None
+        if kind in ("folder", "nest", "rmtree"):
+            return self._reshape(kind, directory, directories, names), None
         if kind == "link" and "two/link" in tree and "one/a" in tree:
             return f"echo '{self.line()}' >>two/link", "two/link"
         name = self.name if self.name in names and chance.random() < 0.8 else chance.choice(names)
@@ -226,9 +263,10 @@ class Editor:
         return {"replace": f"sed -i '{at}c {self.line()}' {name}", "rm": f"rm {name}", "mv": f"mv {name} {new}",
                 "delete": f"sed -i '{chance.choice((at, '$'))}d' {name}",
                 "copy": f"cp -p {name} {new}; rm {name}", "hardlink": f"ln {name} {new}",
-                "unchanged": f"sed -i s/absent/x/ {name}", "folder": f"mv {directory} d{next(self.numbers)}",
+                "unchanged": f"sed -i s/absent/x/ {name}",
                 "every": "; ".join(f"sed -i '1i {self.line()}' {each}" for each in names),
-                "close": self._permissions(chance.choice(("chmod", "chmod", "chgrp")), os.path.dirname(name), True),
+                "close": self._permissions(chance.choice(("chmod", "chmod", "chgrp")), chance.choice(above(name)),
+                                           True),
                 }.get(kind, f"echo '{self.line()}' >>{name}"), None
 
 
@@ -276,15 +314,19 @@ class History:
         self.checked[rule] += 1
         expect(holds, "\n".join([f"broken: {rule} {detail}", *self.log]))
 
-    def edit(self, script, link=None):
-        status, said = self._step(lambda: self.place.edit(next(AUTHORS), script), script, link=link)
+    def edit(self, script, link=None, author=None):
+        """Returns the step, if it has changed anything."""
+        before = self.tree
+        status, said = self._step(lambda: self.place.edit(author or next(AUTHORS), script), script, link=link)
         expect(status == 0, "\n".join([said, *self.log]))
+        return self.steps[-1] if self.tree != before else None
 
     def undo(self, undoer, words, on_terminal, step=None):
-        words = words if on_terminal else f"--yes {words}"
+        words, revision = words if on_terminal else f"--yes {words}", self.revision
         status, said = self._step(lambda: self.place.undo(undoer, words, on_terminal), f"{undoer}: undo {words}",
                                   undoer, step)
         self.require("it ends in a documented way", status in (0, 1, 3), said)
+        self.require("status 0 means that something was undone", status != 0 or self.revision > revision, said)
         return status, said
 
     def play(self):
@@ -299,6 +341,31 @@ class History:
                 self.undo_newest(real[-1])
             elif real:
                 self.undo_by_range(self.chance.choice(real + real[:2]))
+        if self.theme == "secrets" and regular(self.tree):
+            self.undo_removal_of_secret()
+        elif self.chance.random() < 0.5:
+            self.undo_behind_colleague()
+
+    def undo_removal_of_secret(self):
+        store, remove, open_up = self.editor.leak(self.tree)
+        self.edit(store)
+        step = self.edit(remove)
+        self.edit(open_up)
+        secrets, old = marks(step.before) - marks(step.after), self.tree
+        self.undo_by_range(step)
+        for reader in READERS:
+            seen = secrets & readable(self.tree, reader) - readable(step.before, reader) - readable(old, reader)
+            self.require("content that comes back gains no reader", not seen, (reader, seen))
+
+    def undo_behind_colleague(self):
+        undoer, self.place.node = self.chance.choice(UNDOERS), self.chance.choice(self.site.nodes)
+        own = self.edit(*self.editor.next(self.tree), author=undoer)
+        if own and self.edit(*self.editor.next(self.tree)):
+            old = self.tree
+            status, said = self.undo(undoer, self.place.key, False)
+            self.require("--yes does not choose between one's own edit and a colleague's newer one",
+                         (status, self.tree) == (1, old), said)
+            self.undo_by_range(own)
 
     def undo_newest(self, step):
         undoer, other = self.chance.sample(UNDOERS, 2)
@@ -311,8 +378,8 @@ class History:
             self.require("a person gets the newest edit that changed something", self.tree == step.before)
         if status == 0 and self.tree != old:
             undone = self.tree
-            self.undo(other, self.place.key, False)
-            self.require("a colleague's second undo does not bring the mistake back", self.tree == undone)
+            self.undo(self.chance.choice((undoer, other)), self.place.key, False)
+            self.require("a second undo with --yes does not bring the mistake back", self.tree == undone)
 
     def undo_by_range(self, step):
         undoer, old = self.chance.choice(UNDOERS), self.tree
