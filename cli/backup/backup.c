@@ -108,18 +108,43 @@ static enum cli_exit target_open_stream(struct target *target)
 	                                                                                        : target_refuse(target);
 }
 
+/* The shell has created the file of `etcfs backup - >FILE` with the umask's mode, but a backup has every secret. */
+static enum cli_exit target_open_output(struct target *target)
+{
+	struct stat facts;
+	target->fd = STDOUT_FILENO;
+	if (isatty(target->fd) == 1)
+		return command_fail(
+		    EXIT_USAGE, "refusing to write a backup to the terminal; specify a file, or redirect the output");
+	if (fstat(target->fd, &facts) == 0 && S_ISREG(facts.st_mode) && (facts.st_mode & (S_IRWXG | S_IRWXO)) != 0 &&
+	    fchmod(target->fd, facts.st_mode & S_IRWXU) != 0)
+		command_warn("cannot make the backup private: %s", strerror(errno));
+	return EXIT_OK;
+}
+
+/* People read "etcfs backup FILE" as a request to back up FILE, and no history could bring a local file back. */
+static enum cli_exit target_check_existing(const struct target *target)
+{
+	uint8_t head[BACKUP_BEGINNING_BYTES];
+	size_t size = 0;
+	AUTO_FD int fd = path_place_open(&target->place, O_RDONLY | O_NONBLOCK, 0);
+	if (fd < 0 || file_read_some(fd, head, sizeof head, &size) != ERR_OK)
+		return target_fail(target);
+	if (size == 0 || backup_begins(bytes_of(head, size)) || seal_begins(bytes_of(head, size)))
+		return EXIT_OK;
+	return command_fail(
+	    EXIT_FAILED,
+	    "refusing to replace %s, which is not a backup; choose another name for the cluster's backup, or "
+	    "remove that file first",
+	    target->name);
+}
+
 /* A link stays a link: the file that it names is replaced. A device or a pipe is written as it is. */
 static enum cli_exit target_open(struct target *target, struct arena *arena)
 {
 	struct stat stat_now;
-	if (strcmp(target->name, "-") == 0) {
-		target->fd = STDOUT_FILENO;
-		return isatty(target->fd) != 1
-		           ? EXIT_OK
-		           : command_fail(
-		                 EXIT_USAGE,
-		                 "refusing to write a backup to the terminal; specify a file, or redirect the output");
-	}
+	if (strcmp(target->name, "-") == 0)
+		return target_open_output(target);
 	if (lstat(target->name, &stat_now) == 0 && target_is_foreign(&stat_now))
 		return target_refuse(target);
 	if (!path_find(AT_FDCWD, target->name, &target->place))
@@ -131,6 +156,8 @@ static enum cli_exit target_open(struct target *target, struct arena *arena)
 		return target_fail(target);
 	if (exists && !S_ISREG(stat_now.st_mode))
 		return target_open_stream(target);
+	if (exists)
+		TRY_EXIT(target_check_existing(target));
 	target->is_file = true;
 	AUTO_FREE char *real = realpath(target->name, NULL);
 	target->real = real != NULL ? arena_dup_string(arena, bytes_of_string(real)) : target->name;
@@ -314,8 +341,9 @@ const struct command cmd_backup = {
             "To recover single files from it, use etcfs restore --from; to rebuild a whole cluster, use\n"
             "etcfsd --restore. If you encrypt it, keep a copy of the passphrase somewhere else.\n"
             "\n"
-            "FILE is readable only by its owner, and is not replaced until the new backup is safely on disk.\n"
-            "It cannot be another user's link or pipe. If it is named like a subcommand, write ./check.\n"
+            "FILE is readable only by its owner, even if you redirect the output to it. An existing FILE must\n"
+            "be a backup or empty, and is not replaced until the new backup is safely on disk. It cannot be\n"
+            "another user's link or pipe. If it is named like a subcommand, write ./check.\n"
             "\n"
             "--etcd writes a snapshot that etcdutl can restore, with all keys and their history. Adding\n"
             "--bare omits the keys that record file attributes and read-only members.\n"

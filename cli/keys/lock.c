@@ -86,7 +86,7 @@ static enum cli_exit lock_check_place(const char *name)
 }
 
 /* The file that it creates stays. Other programs may have opened it to wait for the lock: flock(1) would get the lock
- * of a removed file, while others lock a new one. */
+ * of a removed file, while others lock a new one. It is private, because anyone who can read it can hold the lock. */
 static enum cli_exit command_lock(const struct invocation *invocation, struct arena *arena)
 {
 	const char *name = invocation->arguments[0], *once = invocation->once;
@@ -99,7 +99,7 @@ static enum cli_exit command_lock(const struct invocation *invocation, struct ar
 	enum cli_exit status = lock_check_place(name);
 	if (status != EXIT_OK)
 		return status;
-	int file = path_open(AT_FDCWD, name, (once != NULL ? O_RDWR : O_RDONLY) | O_CREAT, 0666);
+	int file = path_open(AT_FDCWD, name, (once != NULL ? O_RDWR : O_RDONLY) | O_CREAT, 0600);
 	if (file < 0)
 		return command_fail(EXIT_FAILED, "%s: %s", name, path_strerror(errno));
 	bool taken = false;
@@ -134,8 +134,8 @@ const struct command cmd_lock = {
     .options = {OPT_ONCE},
     .run = command_lock,
     .help = "Locks a file on the mount, like flock(1), and runs COMMAND in a shell, so that only one machine\n"
-            "runs it at a time. The file is created if necessary and never deleted. The exit status is that\n"
-            "of COMMAND.\n"
+            "runs it at a time. The file is created if necessary, with mode 600, and never deleted. Anyone\n"
+            "who can read it can hold the lock. The exit status is that of COMMAND.\n"
             "\n"
             "A node that is stopped or disconnected for too long loses its locks. Before another machine can\n"
             "get the lock, etcfs kills COMMAND and every process that it has started, and exits with status 1.\n"

@@ -14,6 +14,11 @@ enum err backup_problem(const char *path, enum err err, struct problem *problem)
 	return err == ERR_OK ? ERR_OK : problem_of(err, problem, "%s: %s", name, text);
 }
 
+bool backup_begins(struct bytes head)
+{
+	return archive_is(head) || etcd_is(head);
+}
+
 static enum err backup_check_head(struct bytes head, struct problem *ret_problem)
 {
 	if (head.size == 0)

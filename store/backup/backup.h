@@ -33,6 +33,10 @@ enum err backup_read_passphrase(const char *path, struct arena *arena, struct by
 /* Whether OpenSSL can encrypt a new backup with this passphrase. ERR_INVALID with the problem. */
 enum err backup_check_passphrase(struct bytes passphrase, struct problem *ret_problem) MUST_USE;
 
+/* Whether a file that begins with these bytes claims to be an unencrypted backup. */
+enum { BACKUP_BEGINNING_BYTES = 4096 };
+bool backup_begins(struct bytes head);
+
 /* Either kind of file; the first bytes tell which. */
 struct backup;
 /* Reads what the file says of itself. path and passphrase: see store/backup/source/source.h. Each error comes with the

@@ -95,7 +95,10 @@ def a_failed_backup_leaves_the_former_one(cluster):
     folder.mkdir()
     sh(f"mount -t tmpfs -o size=700k none {folder}")
     try:
-        save(folder / "b", "former")
+        save(folder / "b", "precious")
+        said = n1.etcfs("backup", folder / "b", status=1)
+        expect("not a backup" in said and (folder / "b").read_text() == "precious", said)
+        save(folder / "b", "")
         said = n1.etcfs("backup", folder / "b", status=0)
         expect("revision" in said, said)
         size = os.stat(folder / "b").st_size
@@ -111,7 +114,8 @@ def snapshots_of_etcd_and_encrypted_backups(cluster):
     n1, folder = cluster[1], cluster.folder
     save(folder / "passphrase", "correct horse\n")
     sealed, secret = folder / "sealed", ("--passphrase-file", folder / "passphrase")
-    n1.etcfs("backup", "--history", *secret, sealed)
+    for words in ["--etcd"], secret, ["--history", *secret]:  # Each kind of backup can be replaced.
+        n1.etcfs("backup", *words, sealed)
     expect("supply the passphrase" in n1.etcfs("backup", "check", sealed, status=1), "it is encrypted")
     with open(sealed, "rb") as file:
         done = subprocess.run([BUILDDIR / "etcfs", "backup", "cat", *secret, "-", "/d/key"], stdin=file,
@@ -179,8 +183,9 @@ def a_directory_that_cannot_be_synced_gets_a_backup(cluster):
 
 def a_backup_goes_to_the_file_of_a_descriptor(cluster):
     file = cluster.folder / "redirected"
-    for words in f"/dev/stdout >{file}", f"/dev/fd/3 3>{file}":
-        sh(f"{BUILDDIR}/etcfs --data-dir {cluster[1].data} backup {words}")
+    for words in f"/dev/stdout >{file}", f"/dev/fd/3 3>{file}", f"- >{file}":
+        sh(f"rm -f {file}; umask 022; {BUILDDIR}/etcfs --data-dir {cluster[1].data} backup {words}")
+        expect(file.stat().st_mode & 0o777 == 0o600, f"the backup is private: {words}")
         cluster[1].etcfs("backup", "check", file)
 
 
@@ -264,7 +269,7 @@ def a_backup_goes_through_no_link_or_pipe_of_another_user(cluster):
     for name in ("link", "pipe"):
         expect("owned by another user" in n1.etcfs("backup", folder / name, status=1), f"the {name} is refused")
     expect(load(folder / "precious") == "precious", "the file stays")
-    sh("chown -h 0 link", cwd=folder)
+    sh("chown -h 0 link && : >precious", cwd=folder)
     n1.etcfs("backup", folder / "link")
     expect("a backup of etcfs" in n1.etcfs("backup", "check", folder / "precious"), "a link of one's own is followed")
 

@@ -261,6 +261,7 @@ def a_job_of_all_machines_runs_once(cluster):
     expect(log.read_text() == "1\n2\n3\n", f"each job ran once: {log.read_text()}")
     save(cluster[1] / "job1", "2001-01-01T00:00:00Z n1\n")
     cluster[2].etcfs("lock", "--once", "1h", cluster[2] / "job1", f"echo later >> {log}")
+    expect((cluster[2] / "job1").stat().st_mode & 0o777 == 0o600, "no other user can hold the lock")
     expect(log.read_text().endswith("later\n"), "it runs again when the time is over")
     save(cluster[1] / "precious", "2001 things\n")
     said = cluster[1].etcfs("lock", "--once", "1h", cluster[1] / "precious", f"echo wrong >> {log}", status=1)
