@@ -131,6 +131,7 @@ libcli_a_SOURCES = \
 	cli/setup/setup_use.c \
 	cli/sync/add.c \
 	cli/sync/change.c \
+	cli/sync/default_check.c cli/sync/default_check.h \
 	cli/sync/diff.c cli/sync/diff.h \
 	cli/sync/entry.c cli/sync/entry.h \
 	cli/sync/import.c cli/sync/import.h \

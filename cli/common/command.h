@@ -90,6 +90,7 @@ struct command {
 	struct command_argument arguments[COMMAND_DECLARED_ARGUMENTS_MAX];
 	size_t repeats_up_to; /* If set, the last argument can be repeated until there are this many in total. */
 	enum option_id options[COMMAND_OPTIONS_MAX];
+	bool amends; /* It changes only the settings that are named, so an empty option or key resets a setting. */
 	enum cli_exit usage_status; /* If set, it replaces the exit status for a wrong command line. */
 	/* If set, it is called before the arguments are resolved. It prints why the command cannot run. */
 	enum cli_exit (*precondition)(const struct invocation *invocation);

@@ -24,7 +24,8 @@ static enum cli_exit arguments_check_options(const struct command *command, stru
 	for (size_t at = 0; at < command_option_count; at++) {
 		const struct command_option *option = &command_options[at];
 		const char **value = arguments_find_value(command, option, invocation);
-		if (value != NULL && **value == '\0' && option->scope != OPTION_REMOTE)
+		bool resets = command->amends && option->scope == OPTION_LISTED && option->id != OPT_TIMEOUT;
+		if (value != NULL && **value == '\0' && option->scope != OPTION_REMOTE && !resets)
 			return command_fail(EXIT_USAGE, "%s must not be empty; usage: %s %s", option->name,
 			                    option->name, option->argument);
 	}
@@ -71,6 +72,8 @@ static enum cli_exit arguments_resolve(const struct command *command, struct are
 		return arguments_resolve_account(command, arena, invocation);
 	for (size_t at = 0; at < invocation->argument_count && status == EXIT_OK; at++) {
 		enum argument_type type = command_argument_get(command, at)->type;
+		if (resolve_is_key(type) && command->amends && invocation->arguments[at][0] == '\0')
+			continue;
 		if (resolve_is_key(type))
 			status = resolve_key(type, invocation, arena, &invocation->arguments[at]);
 		else if (type != ARG_DATA && invocation->arguments[at][0] == '\0')
@@ -80,7 +83,7 @@ static enum cli_exit arguments_resolve(const struct command *command, struct are
 	for (size_t at = 0; at < command_option_count && status == EXIT_OK; at++) {
 		const struct command_option *option = &command_options[at];
 		const char **value = arguments_find_value(command, option, invocation);
-		if (value != NULL && resolve_is_key(option->type))
+		if (value != NULL && resolve_is_key(option->type) && (**value != '\0' || !command->amends))
 			status = resolve_key(option->type, invocation, arena, value);
 	}
 	return status;

@@ -10,6 +10,8 @@
 #include "cli/parser/commands.h"
 #include "cli/parser/help.h"
 
+_Static_assert((int)OPT_END <= (int)COMMAND_OPTION_IDS_MAX, "an invocation can name every option");
+
 struct command_words {
 	char *const *argv;
 	int argc, at;
@@ -38,6 +40,7 @@ static enum cli_exit command_set_option(struct command_words *words, const struc
                                         const char *value, struct invocation *invocation)
 {
 	void *field = (char *)invocation + option->offset;
+	invocation->is_named[option->id] = true;
 	if (option->argument == NULL) {
 		*(bool *)field = true;
 		if (value == NULL || setting_bool(value, field) == ERR_OK)
@@ -158,7 +161,7 @@ enum cli_exit command_parse(int argc, char *const *argv, struct invocation *ret_
                             const struct command **ret_command)
 {
 	struct command_words words = {.argv = argv, .argc = argc, .at = 1};
-	struct invocation invocation = {.staged = true};
+	struct invocation invocation = {0};
 	while (words.at < argc) {
 		enum cli_exit status = command_read_word(&words, &invocation);
 		if (status != EXIT_OK)

@@ -130,26 +130,38 @@ static bool service_is_one_line(const char *text)
 	return text[0] != '\0' && visible_is_plain(bytes_of_string(text)) && text[strlen(text) - 1] != '\\';
 }
 
-static enum cli_exit service_parse(const struct invocation *invocation, struct local_service *service,
-                                   struct arena *arena)
+/* Changes the settings that the command line names. */
+static enum cli_exit service_amend(const struct invocation *invocation, struct local_service *service)
 {
-	enum cli_exit status = service_parse_name(invocation, arena, &service->name);
-	service->restarts = invocation->restart;
-	for (size_t at = 0; status == EXIT_OK && invocation->checks[at] != NULL; at++) {
-		service->checks[at] = invocation->checks[at];
-		if (!service_is_one_line(service->checks[at]) || strlen(service->checks[at]) > SERVICE_CHECK_BYTES_MAX)
-			status = command_fail(
+	size_t count = 0;
+	if (invocation->is_named[OPT_RESTART])
+		service->restarts = invocation->restart;
+	if (invocation->is_named[OPT_RELOAD_CHECK])
+		memset(service->checks, 0, sizeof service->checks);
+	for (const char *const *check = invocation->checks; *check != NULL; check++) {
+		if (**check == '\0')
+			continue;
+		if (!service_is_one_line(*check) || strlen(*check) > SERVICE_CHECK_BYTES_MAX)
+			return command_fail(
 			    EXIT_USAGE,
 			    "--check must be a single line of up to %d bytes; put a longer check into a script",
 			    SERVICE_CHECK_BYTES_MAX);
+		service->checks[count++] = *check;
 	}
-	return status;
+	return EXIT_OK;
+}
+
+static bool service_has_path(const struct invocation *invocation)
+{
+	return invocation->argument_count > 1 && invocation->arguments[1][0] != '\0';
 }
 
 static enum cli_exit service_find_key(const struct invocation *invocation, const Etcfs__Control__StatusResponse *node,
                                       struct local_service *service, struct arena *arena)
 {
-	const char *given = invocation->argument_count > 1 ? invocation->arguments[1] : service->name;
+	const char *given = service_has_path(invocation) ? invocation->arguments[1] : service->name;
+	if (invocation->argument_count == 1 && service->key != NULL)
+		given = service->key;
 	if (given[0] != '/')
 		given = arena_format(arena, "%s/%s", node->mount_key, given);
 	service->key = arena_dup_string(arena, scope_trim(bytes_of_string(given)));
@@ -169,7 +181,7 @@ static enum cli_exit service_inspect_files(const struct invocation *invocation,
 	struct followed files;
 	if (!followed_find(invocation, bytes_of_string(service->key), &files))
 		return EXIT_OK;
-	if (!files.has_files && invocation->argument_count > 1 && access(service->key, F_OK) == 0) {
+	if (!files.has_files && service_has_path(invocation) && access(service->key, F_OK) == 0) {
 		followed_fini(&files);
 		return command_fail(EXIT_FAILED,
 		                    "%s is on the local disk; name the service's files below %s, or use 'etcfs sync "
@@ -257,32 +269,27 @@ static enum cli_exit command_service_add(const struct invocation *invocation, st
 	struct problem problem;
 	struct invocation reader = *invocation;
 	reader.local = true;
-	enum cli_exit status = service_parse(invocation, &service, arena);
-	if (status == EXIT_OK)
-		status = client_ask(invocation, "status", &request.base, arena, &node);
-	if (status == EXIT_OK)
-		status = service_find_key(invocation, node, &service, arena);
-	if (status != EXIT_OK)
-		return status;
-	service.name = units_real_name(service.name, arena);
-	status = units_check(&service, arena);
-	if (status == EXIT_OK)
-		status = service_inspect_files(&reader, node, &service, arena);
-	if (status != EXIT_OK)
-		return status;
-	bool changed, is_new = services_read(service.name, arena, &before, &problem) == ERR_NOT_FOUND;
+	TRY_EXIT(service_parse_name(invocation, arena, &service.name));
+	const char *real_name = units_real_name(service.name, arena);
+	bool changed, is_new = services_read(real_name, arena, &before, &problem) == ERR_NOT_FOUND;
+	service.key = before.key;
+	service.restarts = before.restarts;
+	memcpy(service.checks, before.checks, sizeof service.checks);
+	TRY_EXIT(service_amend(invocation, &service));
+	TRY_EXIT(client_ask(invocation, "status", &request.base, arena, &node));
+	TRY_EXIT(service_find_key(invocation, node, &service, arena));
+	service.name = real_name;
+	TRY_EXIT(units_check(&service, arena));
+	TRY_EXIT(service_inspect_files(&reader, node, &service, arena));
 	service.was_enabled = is_new ? units_watcher_is("is-enabled", service.name, arena) : before.was_enabled;
 	if (before.checks[0] != NULL && service.checks[0] == NULL)
-		command_fail(EXIT_OK, "warning: the check '%s' is removed, because --check was not repeated",
-		             before.checks[0]);
+		command_warn("the check '%s' is removed", before.checks[0]);
 	if (before.key != NULL && strcmp(before.key, service.key) != 0)
 		command_warn(
 		    "%s is no longer watched or checked, because a service has only one PATH; to watch both, put a "
 		    "symbolic link to it into %s",
 		    before.key, service.key);
-	status = units_install(&service, arena, &changed);
-	if (status != EXIT_OK)
-		return status;
+	TRY_EXIT(units_install(&service, arena, &changed));
 	if (changed)
 		service_await_watcher(invocation, node, &service);
 	service_hint_at_policies();
@@ -300,10 +307,12 @@ const struct command cmd_service_add = {
     .usage = "UNIT [PATH]",
     .arguments = {{.type = ARG_TEXT}, {.type = ARG_PATH_TO_EDIT, .optional = true}},
     .options = {OPT_RELOAD_CHECK, OPT_RESTART},
+    .amends = true,
     .run = command_service_add,
     .help = "Makes a systemd service start after etcfsd, and reloads it now and whenever the files at PATH\n"
             "change (default: /UNIT). It moves no files: point the service at the mount yourself. Run it on\n"
-            "each machine. Running it again replaces the earlier settings.\n"
+            "each machine. Running it again changes only what you name; --check '' drops the checks,\n"
+            "--restart=false returns to reloads, and an empty PATH returns to the default.\n"
             "\n"
             "The service reads whatever is saved, so a typo prevents its next start. Use this command for\n"
             "files that other users or etcd clients write. Otherwise, give the service a checked copy:\n"

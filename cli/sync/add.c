@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/visible.h"
+#include "cli/sync/default_check.h"
 #include "cli/sync/diff.h"
 #include "cli/sync/entry.h"
 #include "cli/sync/show.h"
@@ -12,40 +13,90 @@
 #include "client/local/except.h"
 #include "client/node/setup_node.h"
 #include "client/reload/suspect.h"
+#include "client/terminal/question.h"
 #include "sync/policy/guards.h"
+
+/* The entry's name in a dry run of a new path. It has no state, as a real add forgets what a failed one has left. */
+#define ADD_WITHOUT_STATE "dry-run"
 
 static const struct choice add_pull = {.winner = SIDE_CLUSTER, .below = "", .is_only_for_added = true};
 
 /* ---- the path and its options ---- */
 
-static struct setting_list add_values(const char *const *values)
+/* An empty value resets the option. */
+static const char *add_amend_text(const char *given, const char *old)
 {
-	struct setting_list list = {.words = (const char **)values};
-	while (values[list.count] != NULL)
-		list.count++;
-	return list;
+	return given == NULL ? old : given[0] != '\0' ? given : NULL;
+}
+
+static struct setting_list add_amend_list(const char *const *given, struct setting_list old, struct arena *arena)
+{
+	return given[0] != NULL ? entry_values(given, arena) : old;
+}
+
+/* Exceptions accumulate, because dropping one publishes files. Only an empty one drops those that the path has. */
+static void add_amend_exceptions(const char *const *given, struct synced *synced, struct arena *arena)
+{
+	const struct setting_list added = entry_values(given, arena);
+	size_t kept = given[added.count] == NULL ? synced->except_count : 0;
+	const char **all = arena_zero(arena, kept + added.count + 1, sizeof *all);
+	for (size_t at = 0; at < kept + added.count; at++)
+		all[at] = at < kept ? synced->except[at] : added.words[at - kept];
+	synced->except = all;
+	synced->except_count = kept + added.count;
+}
+
+/* Changes the options that the command line names. */
+static enum cli_exit add_amend(const struct invocation *invocation, struct synced *synced, struct arena *arena)
+{
+	const struct setting_list groups = entry_values(invocation->groups, arena);
+	const char *conflict = add_amend_text(invocation->on_conflict, synced_conflict_word(synced));
+	struct problem problem;
+	synced->key = add_amend_text(invocation->as, synced->key);
+	synced->checks = add_amend_list(invocation->checks, synced->checks, arena);
+	synced->reloads = add_amend_list(invocation->reloads, synced->reloads, arena);
+	synced->tests = add_amend_list(invocation->tests, synced->tests, arena);
+	synced->test_timeout =
+	    add_amend_text(invocation->test_timeout, synced->tests.count != 0 ? synced->test_timeout : NULL);
+	synced->test_timeout_ms = 0;
+	synced->stopped_if = add_amend_text(invocation->stopped_if, synced->stopped_if);
+	add_amend_exceptions(invocation->except, synced, arena);
+	if (invocation->is_named[OPT_STAGED])
+		synced->is_unstaged = !invocation->staged;
+	if (invocation->is_named[OPT_RECEIVE_ONLY])
+		synced->is_receive_only = invocation->receive_only;
+	if (invocation->is_named[OPT_ALLOW_SYSTEM_FILE])
+		synced->is_system_file = invocation->allow_system_file;
+	if (invocation->groups[0] != NULL)
+		synced->groups = NULL;
+	for (size_t at = 0; at < groups.count; at++)
+		synced_add_groups(synced, groups.words[at], arena);
+	synced->on_conflict = SYNCED_CONFLICT_DEFAULT;
+	if (conflict != NULL && synced_set_conflict(synced, conflict, &problem) != ERR_OK)
+		return command_fail(EXIT_USAGE, "--%s", problem.text);
+	return EXIT_OK;
+}
+
+/* An entry that cannot be read may have exceptions and checks, so replacing it would drop them unseen. */
+static enum cli_exit add_read_entry(const char *path, struct synced *ret_synced, struct arena *arena)
+{
+	*ret_synced = (struct synced){.path = path};
+	const struct synced old = synced_read_one(synced_file_name(ret_synced, arena), arena);
+	if (old.mistake != NULL && entry_is_listed(&old, arena))
+		return command_fail(EXIT_FAILED, "%s: %s", old.path, old.mistake);
+	if (old.mistake == NULL && strcmp(old.path, path) == 0)
+		*ret_synced = old;
+	return EXIT_OK;
 }
 
 static enum cli_exit add_describe(const struct session *session, const char *word, struct synced *synced)
 {
 	const struct invocation *invocation = session->invocation;
 	struct problem problem;
-	*synced = (struct synced){.path = word != NULL ? session_path(word, session->arena) : SYNCED_USERS,
-	                          .key = invocation->as,
-	                          .checks = add_values(invocation->checks),
-	                          .reloads = add_values(invocation->reloads),
-	                          .tests = add_values(invocation->tests),
-	                          .test_timeout = invocation->test_timeout,
-	                          .stopped_if = invocation->stopped_if,
-	                          .is_unstaged = !invocation->staged,
-	                          .is_system_file = invocation->allow_system_file,
-	                          .except = (const char **)invocation->except,
-	                          .except_count = add_values(invocation->except).count,
-	                          .is_receive_only = invocation->receive_only};
-	for (const char *const *groups = invocation->groups; *groups != NULL; groups++)
-		synced_add_groups(synced, *groups, session->arena);
-	if (invocation->on_conflict != NULL && synced_set_conflict(synced, invocation->on_conflict, &problem) != ERR_OK)
-		return command_fail(EXIT_USAGE, "--%s", problem.text);
+	TRY_EXIT(
+	    add_read_entry(word != NULL ? session_path(word, session->arena) : SYNCED_USERS, synced, session->arena));
+	bool is_new = synced->file == NULL;
+	TRY_EXIT(add_amend(invocation, synced, session->arena));
 	if (synced->key != NULL && synced->key[0] == '/')
 		synced->key = session_path(synced->key, session->arena);
 	if (synced_complete(synced, session->arena, &problem) != ERR_OK ||
@@ -56,7 +107,9 @@ static enum cli_exit add_describe(const struct session *session, const char *wor
 		             "warning: --allow-system-file has no effect on %s; it applies only to a file that you add "
 		             "by its own path",
 		             synced->path);
-	return EXIT_OK;
+	if (is_new && !invocation->is_named[OPT_CHECK] && geteuid() == 0)
+		default_check_add(synced, session->arena);
+	return warnings_refuse_blind_checks(synced);
 }
 
 /* Takes over the settings of the old entry that are not options. Returns whether that entry was imported. */
@@ -152,8 +205,9 @@ static enum cli_exit add_look(struct session *session, const struct synced *sync
 		                    "%s is a directory, but %s in the cluster is a symbolic link; choose another key "
 		                    "with --as, or remove one of them",
 		                    synced->path, synced->key);
-	for (size_t at = 0; session->invocation->except[at] != NULL && status == EXIT_OK; at++)
-		status = add_check_pattern(look, session->invocation->except[at], session->arena);
+	const struct setting_list patterns = entry_values(session->invocation->except, session->arena);
+	for (size_t at = 0; at < patterns.count && status == EXIT_OK; at++)
+		status = add_check_pattern(look, patterns.words[at], session->arena);
 	return status;
 }
 
@@ -161,6 +215,19 @@ static enum cli_exit add_show_differences(struct session *session)
 {
 	bool differs = false;
 	return session->invocation->json ? EXIT_OK : diff_print(session, "", DIFF_PUBLIC, &differs);
+}
+
+/* A person who declines gets the path with its differences held. A script must not get that far without --yes. */
+static enum cli_exit add_refuse_unanswered(struct session *session)
+{
+	if (!question_has_nobody(session->invocation) || !add_needs_choice(&session->round))
+		return EXIT_OK;
+	TRY_EXIT(add_show_differences(session));
+	fflush(stdout);
+	return command_fail(EXIT_FAILED,
+	                    "nothing was changed, because %s differs from the cluster's version; pass --yes to replace "
+	                    "it, or run the command on a terminal to keep both versions for now",
+	                    session->round.synced->path);
 }
 
 /* Sets *ret_choice if the user wants the cluster's files to replace the local ones that the last dry run has held. */
@@ -203,7 +270,7 @@ static enum cli_exit add_rehearse(struct session *session, struct synced synced)
 	session->has_changed |= !synced_is_current(&synced);
 	entry_pretend(session, &synced);
 	if (!entry_is_listed(&synced, session->arena))
-		synced.file = "dry-run"; /* has no state: a real add forgets what a failed one has left */
+		synced.file = ADD_WITHOUT_STATE;
 	status = add_look(session, &synced);
 	if (status == EXIT_OK && add_needs_choice(&session->round)) {
 		status = add_show_differences(session);
@@ -257,6 +324,8 @@ static enum cli_exit add_one(struct session *session, struct synced *synced)
 	if (status == EXIT_OK)
 		status = session_confirm_private(session);
 	if (status == EXIT_OK)
+		status = add_refuse_unanswered(session);
+	if (status == EXIT_OK)
 		status = add_ask(session, &choice);
 	if (status != EXIT_OK)
 		return status;
@@ -266,6 +335,19 @@ static enum cli_exit add_one(struct session *session, struct synced *synced)
 		return add_first(session, synced, choice);
 	status = entry_write(session, synced);
 	return status == EXIT_OK ? session_change(session, synced, choice) : status;
+}
+
+/* If nobody can answer a question about one of several paths, the others must not be added either. */
+static enum cli_exit add_foresee(struct session *session, struct synced synced)
+{
+	add_inherit(&synced, session->arena);
+	if (!entry_is_listed(&synced, session->arena))
+		synced.file = ADD_WITHOUT_STATE;
+	session_run(session, &synced, ROUND_DRY_RUN, NULL);
+	if (!round_has_cluster(&session->round))
+		return EXIT_OK;
+	TRY_EXIT(session_confirm_private(session));
+	return add_refuse_unanswered(session);
 }
 
 static enum cli_exit add_finish(struct session *session)
@@ -317,6 +399,8 @@ static enum cli_exit command_sync_add(const struct invocation *invocation, struc
 		status = session_open(&session);
 	if (status == EXIT_OK)
 		status = add_check_overlaps(all, count);
+	for (size_t at = 0; at < count && count > 1 && question_has_nobody(invocation) && status == EXIT_OK; at++)
+		status = add_foresee(&session, all[at]);
 	for (size_t at = 0; at < count && status == EXIT_OK; at++) {
 		status = invocation->dry_run ? add_rehearse(&session, all[at]) : add_one(&session, &all[at]);
 		if (status == EXIT_OK && !invocation->dry_run && add_is_complete(&session.summary))
@@ -325,7 +409,7 @@ static enum cli_exit command_sync_add(const struct invocation *invocation, struc
 			warnings_print(&all[at], arena);
 	}
 	if (status == EXIT_OK && invocation->dry_run && !invocation->json)
-		printf("dry run: nothing was changed, and no check was run\n");
+		printf("dry run: nothing was changed, and the changes were not checked\n");
 	enum cli_exit finished = session.summary.n_paths != 0 ? add_finish(&session) : EXIT_OK;
 	return status != EXIT_OK ? status : finished;
 }
@@ -340,15 +424,21 @@ const struct command cmd_sync_add = {
     .options = {OPT_TIMEOUT, OPT_AS, OPT_EXCEPT, OPT_SYNC_RELOAD, OPT_TEST, OPT_TEST_TIMEOUT, OPT_STOPPED_IF,
                 OPT_STAGED, OPT_GROUPS, OPT_RECEIVE_ONLY, OPT_ALLOW_SYSTEM_FILE, OPT_ON_CONFLICT, OPT_CHECK, OPT_USERS,
                 OPT_DRY_RUN, OPT_YES},
+    .amends = true,
     .run = command_sync_add,
     .help = "Run this on each machine. The first one publishes its files: /etc/nginx gets the key /nginx.\n"
             "The others show how theirs differ and ask before replacing them; the old files are saved in\n"
-            "/etc/etcfs-sync/.kept. If you decline, the differences are held. In scripts, pass --yes,\n"
-            "which also allows publishing private files. Repeating add replaces all options of the path.\n"
-            "With --json, the field \"changed\" says whether the command changed anything.\n"
+            "/etc/etcfs-sync/.kept. If you decline, the differences are held. A script must pass --yes,\n"
+            "which also allows publishing private files. With --json, the field \"changed\" says whether the\n"
+            "command changed anything.\n"
+            "\n"
+            "Repeating add changes only the options that you name, and adds to the exceptions. An empty value\n"
+            "drops an option, as in --reload '' or --except ''. For a switch, write --receive-only=false.\n"
             "\n"
             "--check runs before a change is published, and on each machine before it is applied; sudoers\n"
-            "and sshd_config are always checked. --reload names a systemd unit, or a command if it\n"
+            "and sshd_config are always checked. The directories of some common services, such as /etc/nginx,\n"
+            "get that service's check unless you pass one, or --check ''. A check that could not see the new\n"
+            "files, such as 'podman exec', is refused. --reload names a systemd unit, or a command if it\n"
             "contains a space or a slash. --except takes a pattern as in .gitignore, without negation:\n"
             "'*.key', /local.conf, 'sites/**/secret'. These options and --groups can be repeated.\n"
             "\n"

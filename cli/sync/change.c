@@ -5,10 +5,10 @@
 #include <unistd.h>
 
 #include "base/proto.h"
-#include "cli/change/change.h"
 #include "cli/common/message.h"
 #include "cli/sync/entry.h"
 #include "cli/sync/show.h"
+#include "client/terminal/question.h"
 #include "sync/service/serve.h"
 #include "sync/state/lost.h"
 
@@ -245,29 +245,58 @@ static bool choose_needs_stage(const struct name *name)
 	       !name->decision.leads_to_access;
 }
 
+/* Asks the questions about the last round, a dry run. */
+static enum cli_exit choose_confirm(struct session *session)
+{
+	const struct round *look = &session->round;
+	bool removes = names_have(&look->state.names, choose_removes);
+	bool skips_stage = names_have(&look->state.names, choose_needs_stage) && session->cluster.facts.gate.is_closed;
+	const struct question question = {.text = removes ? "This deletes files. Continue?" : "Continue?"};
+	if (skips_stage)
+		command_warn("%s: the rollout has not released the latest change to this machine, but pull installs it "
+		             "immediately, and without a test; see 'etcfs rollout plan'",
+		             look->synced->path);
+	if (question_is_open(session->invocation) && (removes || skips_stage)) {
+		show_steps(look);
+		TRY_EXIT(question_ask(session->invocation, &question));
+		TRY_EXIT(session_look_again(session));
+	}
+	return look->choice->winner == SIDE_LOCAL ? session_confirm_private(session) : EXIT_OK;
+}
+
+/* If nobody can answer a question about one of several paths, the others must not be changed either. */
+static enum cli_exit choose_foresee(struct session *session, enum side winner)
+{
+	for (size_t at = 0; at < session->selected_count; at++) {
+		const struct choice choice = {.winner = winner, .below = session->selected[at].below};
+		session_run(session, session->selected[at].synced, ROUND_DRY_RUN, &choice);
+		if (round_has_cluster(&session->round))
+			TRY_EXIT(choose_confirm(session));
+	}
+	return EXIT_OK;
+}
+
+/* The accounts have no checks that could be replaced. */
+static const struct synced *choose_checks(const struct session *session, const struct synced *listed)
+{
+	if (session->invocation->checks[0] == NULL || synced_is_users(listed))
+		return listed;
+	struct synced *synced = arena_take(session->arena, sizeof *synced);
+	*synced = *listed;
+	synced->checks = entry_values(session->invocation->checks, session->arena);
+	synced->skips_built_in_checks = true;
+	return synced;
+}
+
 /* A dry run comes first, so that nothing changes after a typo, or if the user declines. */
 static enum cli_exit choose_one(struct session *session, const struct selection *selection, enum side winner)
 {
 	const struct choice choice = {.winner = winner, .below = selection->below};
-	const struct names *names = &session->round.state.names;
-	enum cli_exit status = session_look(session, selection->synced, selection->below, &choice);
-	bool removes = names_have(names, choose_removes);
-	bool skips_stage =
-	    status == EXIT_OK && names_have(names, choose_needs_stage) && session->cluster.facts.gate.is_closed;
-	const char *question = removes ? "This deletes files. Continue?" : "Continue?";
-	if (skips_stage)
-		command_fail(EXIT_OK,
-		             "warning: %s: the rollout has not released the latest change to this machine, but pull "
-		             "installs it immediately, and without a test; see 'etcfs rollout plan'",
-		             selection->synced->path);
-	if (status == EXIT_OK && change_asks_first(session->invocation) && (removes || skips_stage)) {
-		show_steps(&session->round);
-		status = session_confirms(session, question) ? session_look_again(session) : change_declined();
-	}
-	if (status == EXIT_OK && winner == SIDE_LOCAL)
-		status = session_confirm_private(session);
-	session->has_sent_choice |= status == EXIT_OK && names_have(names, name_is_to_publish);
-	return status == EXIT_OK ? session_change(session, selection->synced, &choice) : status;
+	const struct synced *synced = choose_checks(session, selection->synced);
+	TRY_EXIT(session_look(session, synced, selection->below, &choice));
+	TRY_EXIT(choose_confirm(session));
+	session->has_sent_choice |= names_have(&session->round.state.names, name_is_to_publish);
+	return session_change(session, synced, &choice);
 }
 
 static enum cli_exit choose_all(const struct invocation *invocation, struct arena *arena, enum side winner)
@@ -276,6 +305,8 @@ static enum cli_exit choose_all(const struct invocation *invocation, struct aren
 	enum cli_exit status = change_select(&session);
 	if (status == EXIT_OK)
 		status = message_check(invocation);
+	if (status == EXIT_OK && session.selected_count > 1 && question_has_nobody(invocation))
+		status = choose_foresee(&session, winner);
 	for (size_t at = 0; at < session.selected_count && status == EXIT_OK; at++) {
 		if (at != 0 && session.selected[at].synced == session.selected[at - 1].synced)
 			session.summary.n_paths--; /* the later state counts */
@@ -307,8 +338,9 @@ const struct command cmd_sync_push = {
     .repeats_up_to = COMMAND_FILES_MAX,
     .options = {OPT_TIMEOUT, OPT_USERS, OPT_MESSAGE, OPT_YES},
     .run = command_sync_push,
-    .help = "Makes the cluster match this machine at and below FILE, including deletions. It cannot bypass a\n"
-            "failed check. To undo it, use etcfs restore. With --users, name the accounts (default: all).\n"
+    .help = "Makes the cluster match this machine at and below FILE, including deletions. It asks before it\n"
+            "deletes files or publishes private ones; a script must pass --yes. It cannot bypass a failed\n"
+            "check. To undo it, use etcfs restore. With --users, name the accounts (default: all).\n"
             "\n"
             "Examples\n"
             "  etcfs sync push /etc/nginx/nginx.conf\n"
@@ -317,6 +349,8 @@ const struct command cmd_sync_push = {
 
 static enum cli_exit command_sync_pull(const struct invocation *invocation, struct arena *arena)
 {
+	if (invocation->users && invocation->checks[0] != NULL)
+		return command_fail(EXIT_USAGE, "--users cannot be combined with --check");
 	return choose_all(invocation, arena, SIDE_CLUSTER);
 }
 
@@ -327,12 +361,16 @@ const struct command cmd_sync_pull = {
     .usage = "[FILE...]",
     .arguments = {{.type = ARG_SYNCED_FILE, .optional = true}},
     .repeats_up_to = COMMAND_FILES_MAX,
-    .options = {OPT_TIMEOUT, OPT_ALL_SYNCED, OPT_USERS, OPT_YES},
+    .options = {OPT_TIMEOUT, OPT_ALL_SYNCED, OPT_USERS, OPT_CHECK, OPT_YES},
     .run = command_sync_pull,
-    .help = "Makes this machine match the cluster at and below FILE, including deletions. It bypasses a\n"
-            "failed check only if the installed files fail it in the same way, and have no local edits. The\n"
-            "old files are saved in /etc/etcfs-sync/.kept. With --users, name the accounts (default: all).\n"
-            "Be careful: this can remove the machine's last administrator.\n"
+    .help = "Makes this machine match the cluster at and below FILE, including deletions. It asks before it\n"
+            "deletes files or skips a rollout's stage; a script must pass --yes. The old files are saved in\n"
+            "/etc/etcfs-sync/.kept. With --users, name the accounts (default: all). Be careful: this can\n"
+            "remove the machine's last administrator.\n"
+            "\n"
+            "The new files must pass the path's checks. If a check fails for another reason, and you know that\n"
+            "the files are right, pass --check true to install them and reload the service. That also skips\n"
+            "the built-in checks of sudoers and sshd_config.\n"
             "\n"
             "Examples\n"
             "  etcfs sync pull /etc/nginx\n"

@@ -9,7 +9,17 @@
 #include <unistd.h>
 
 #include "client/local/except.h"
+#include "client/terminal/question.h"
 #include "sync/state/lost.h"
+
+struct setting_list entry_values(const char *const *values, struct arena *arena)
+{
+	struct setting_list list = {.words = arena_zero(arena, COMMAND_ARGUMENTS_MAX + 1, sizeof *list.words)};
+	for (; *values != NULL; values++)
+		if (**values != '\0')
+			list.words[list.count++] = *values;
+	return list;
+}
 
 /* With one option for each group, so that a longer list does not count as dropping the shorter one. */
 static struct synced_options entry_options(struct synced synced, struct arena *arena)
@@ -36,7 +46,7 @@ static bool entry_has_parts(const struct synced_options *options, struct synced_
 	return parts.count != 0;
 }
 
-/* A forgotten --except or --receive-only would publish files that were meant to stay, so these need a yes. */
+/* Without its --except or --receive-only, a path would publish files that were meant to stay, so that needs a yes. */
 static enum cli_exit entry_confirm_options(const struct session *session, const struct synced *old,
                                            const struct synced *new)
 {
@@ -53,17 +63,15 @@ static enum cli_exit entry_confirm_options(const struct session *session, const 
 			guards = arena_format(arena, "%s %s", guards, flag);
 	}
 	if (dropped[0] != '\0')
-		command_fail(EXIT_OK,
-		             "warning: the new options of %s replace all the old ones, so these options are dropped:%s",
-		             new->path, dropped);
-	if (guards[0] == '\0' || session->invocation->dry_run ||
-	    session_confirms(session, "Publish the files that have been kept local so far?"))
-		return EXIT_OK;
-	return command_fail(
-	    EXIT_FAILED,
-	    "nothing was changed, because the new options could publish files that have been kept local so far; repeat "
-	    "the command with%s to keep those files local, or with --yes to publish them",
-	    guards);
+		command_warn("these options of %s are dropped:%s", new->path, dropped);
+	const struct question question = {
+	    .text = guards[0] != '\0' ? "Publish the files that have been kept local so far?" : NULL,
+	    .refusal =
+	        arena_format(arena,
+	                     "%s was not changed, because it could publish files that have been kept local so far; "
+	                     "keep%s, or pass --yes to publish them",
+	                     new->path, guards)};
+	return question_ask(session->invocation, &question);
 }
 
 /* Other machines would replace their directory with a link to nothing. */

@@ -4,6 +4,9 @@
 
 #include "cli/sync/session.h"
 
+/* The values of a repeated option, without the empty ones. */
+struct setting_list entry_values(const char *const *values, struct arena *arena);
+
 /* Whether the path can be synced alongside those in session->list. Asks before it lets a guard be dropped. */
 enum cli_exit entry_check(const struct session *session, const struct synced *synced) MUST_USE;
 bool entry_is_listed(const struct synced *synced, struct arena *arena);

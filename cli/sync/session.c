@@ -8,11 +8,13 @@
 #include <unistd.h>
 
 #include "cli/sync/show.h"
+#include "client/terminal/question.h"
 #include "client/terminal/terminal.h"
 #include "sync/round/report.h"
 #include "sync/service/serve.h"
 #include "sync/state/lost.h"
 
+#define SESSION_KEEP_LOCAL "--except to keep the restricted files local"
 enum { SESSION_TRIES = 10, SESSION_AGAIN_MS = 100 };
 
 void session_close(struct session *session)
@@ -206,8 +208,7 @@ enum cli_exit session_change(struct session *session, const struct synced *synce
 
 bool session_confirms(const struct session *session, const char *question)
 {
-	fflush(stdout);
-	return session->invocation->yes || (terminal_has_person() && terminal_confirm(question));
+	return session->invocation->yes || (question_has_person(session->invocation) && terminal_confirm(question));
 }
 
 struct bytes session_digest(const struct round *look, const char *below, struct arena *arena)
@@ -276,9 +277,10 @@ enum cli_exit session_confirm_private(struct session *session)
 	                       count > 1 ? arena_format(session->arena, " and %zu more", count - 1) : "");
 	command_fail(EXIT_FAILED,
 	             "access to %s is restricted here, but root on every member could read the published copy", what);
-	if (session_confirms(session, "Publish anyway?"))
-		return session_look_again(session);
-	return command_fail(
-	    EXIT_FAILED,
-	    "nothing was changed; pass --yes to publish anyway, or --except to keep the restricted files local");
+	const struct question question = {
+	    .text = "Publish anyway?",
+	    .refusal = "nothing was changed; pass --yes to publish anyway, or " SESSION_KEEP_LOCAL,
+	    .advice = "pass " SESSION_KEEP_LOCAL};
+	TRY_EXIT(question_ask(session->invocation, &question));
+	return session_look_again(session);
 }

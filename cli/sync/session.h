@@ -68,5 +68,5 @@ struct bytes session_digest(const struct round *look, const char *below, struct 
 enum cli_exit session_check_shown(const struct round *look, const char *below, struct bytes shown) MUST_USE;
 /* Repeats the last round, a dry run, and makes that check. */
 enum cli_exit session_look_again(struct session *session) MUST_USE;
-/* --yes, or a person's answer. */
+/* --yes, or a person's answer. It prints no error, so it is for a command that has its own response to a no. */
 bool session_confirms(const struct session *session, const char *question);

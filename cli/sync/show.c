@@ -139,7 +139,6 @@ static bool show_has_refused_edit(const Etcfs__Control__SyncPath *path)
 	return false;
 }
 
-/* If a pull can override a failed check, the reason of that hold says so itself. */
 static bool show_yields_to_pull(const Etcfs__Control__SyncPath *path)
 {
 	for (size_t at = 0; at < path->n_files; at++)

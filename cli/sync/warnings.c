@@ -177,22 +177,32 @@ static void warn_of_bound_file(const struct synced *synced, struct arena *arena)
 
 /* The new files exist only in the check's own mount namespace. A container that is already running does not see them,
  * and neither does one that a daemon starts. */
-static void warn_of_container_check(const char *check)
+static bool check_is_blind(const char *check)
 {
 	static const char *const patterns[] = {
 	    "*podman exec *",  "*docker exec *",  "*docker run *", "*compose exec *", "*compose run *",
 	    "*nerdctl exec *", "*kubectl exec *", "*lxc exec *",   "*incus exec *",   "*lxc-attach *"};
-	if (strstr(check, " -i ") != NULL) /* It gets the files on standard input. */
-		return;
-	size_t at = 0, count = sizeof patterns / sizeof *patterns;
-	while (at < count && fnmatch(patterns[at], check, 0) != 0)
-		at++;
-	if (at < count)
-		command_warn(
-		    "the check '%s' runs in a container that sees the installed files instead of the new ones, so it "
-		    "will accept a bad change, and then refuse its correction; use 'podman run --rm' with the "
-		    "directory as a volume, or pass the files on standard input (see docs/recipes.md)",
-		    check);
+	if (strstr(check, " -i ") != NULL || strstr(check, " --interactive ") != NULL || strstr(check, " -T ") != NULL)
+		return false; /* It gets the files on standard input. */
+	for (size_t at = 0; at < sizeof patterns / sizeof *patterns; at++)
+		if (fnmatch(patterns[at], check, 0) == 0)
+			return true;
+	return false;
+}
+
+enum cli_exit warnings_refuse_blind_checks(const struct synced *synced)
+{
+	for (size_t at = 0; at < synced->checks.count; at++)
+		if (check_is_blind(synced->checks.words[at]))
+			return command_fail(EXIT_USAGE,
+			                    "the check '%s' runs in a container that sees the installed files instead "
+			                    "of the new ones, so it "
+			                    "would accept a bad change, and then refuse its correction; pass a --check "
+			                    "that uses 'podman run "
+			                    "--rm' with the directory as a volume, or that gets the files on standard "
+			                    "input (see docs/recipes.md)",
+			                    synced->checks.words[at]);
+	return EXIT_OK;
 }
 
 /* ---- all warnings ---- */
@@ -208,8 +218,6 @@ void warnings_print(const struct synced *synced, struct arena *arena)
 			             groups.words[at]);
 	for (size_t at = 0; at < synced->reloads.count; at++)
 		warn_of_reload(synced->reloads.words[at], arena);
-	for (size_t at = 0; at < synced->checks.count; at++)
-		warn_of_container_check(synced->checks.words[at]);
 	if (synced_is_users(synced))
 		return;
 	if (synced->tests.count != 0 && control_access_of(synced->path) != CONTROL_ACCESS_NONE)

@@ -448,6 +448,16 @@ static enum err synced_read_test_timeout(struct synced *synced, struct problem *
 	return synced->tests.count != 0 ? ERR_OK : problem_set(problem, "--test-timeout can only be used with --test");
 }
 
+const char *synced_file_name(const struct synced *synced, struct arena *arena)
+{
+	char *file = synced_is_outside_etc(synced)
+	                 ? arena_format(arena, SYNCED_OUTSIDE_FILE "%s", synced->path)
+	                 : arena_format(arena, "%s", synced_is_users(synced) ? "users" : synced->path + 1);
+	for (char *slash = file; (slash = strchr(slash, '/')) != NULL;)
+		*slash = ':';
+	return file;
+}
+
 enum err synced_complete(struct synced *synced, struct arena *arena, struct problem *ret_problem)
 {
 	bool is_users = synced_is_users(synced);
@@ -480,11 +490,7 @@ enum err synced_complete(struct synced *synced, struct arena *arena, struct prob
 	if (strlen(synced_format(synced, arena)) > SYNCED_FILE_BYTES_MAX)
 		return problem_set(ret_problem,
 		                   "the options are too long; move long --check or --reload commands into a script");
-	char *file = synced_is_outside_etc(synced) ? arena_format(arena, SYNCED_OUTSIDE_FILE "%s", synced->path)
-	                                           : arena_format(arena, "%s", is_users ? "users" : synced->path + 1);
-	for (char *slash = file; (slash = strchr(slash, '/')) != NULL;)
-		*slash = ':';
-	synced->file = file;
+	synced->file = synced_file_name(synced, arena);
 	return ERR_OK;
 }
 

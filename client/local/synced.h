@@ -40,7 +40,8 @@ struct synced {
 	bool is_system_file; /* --allow-system-file, and the path needs it */
 	bool is_unstaged;    /* the machine has opted out of the path's rollout plan */
 	bool is_imported; /* by etcfs sync import, so the machine's own files are never published: sync/policy/join.h */
-	const char *mistake; /* in its file, with the remedy; NULL: there is none */
+	bool skips_built_in_checks; /* For one etcfs sync pull --check; it is never saved. */
+	const char *mistake;        /* in its file, with the remedy; NULL: there is none */
 };
 
 struct synced_list {
@@ -52,6 +53,8 @@ struct synced_list {
 enum err synced_read(struct arena *arena, struct synced_list *ret_list, struct problem *ret_problem) MUST_USE;
 /* Reads one file of the list. If it is missing or invalid, the result has a mistake. */
 struct synced synced_read_one(const char *file, struct arena *arena);
+/* The name that its file has in the list. It depends only on the path. */
+const char *synced_file_name(const struct synced *synced, struct arena *arena);
 /* Appends a comma-separated list to its groups. */
 void synced_add_groups(struct synced *synced, const char *groups, struct arena *arena);
 /* Parses "hold" or "cluster". */

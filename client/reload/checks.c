@@ -24,16 +24,19 @@ enum { CHECKS_BUILT_IN_COUNT = sizeof checks_built_in / sizeof *checks_built_in 
 
 static bool checks_may_apply(const char *pattern, const struct synced *synced)
 {
-	return fnmatch(pattern, synced->path, 0) == 0 || synced_rest(synced->path, pattern) != NULL;
+	return !synced->skips_built_in_checks &&
+	       (fnmatch(pattern, synced->path, 0) == 0 || synced_rest(synced->path, pattern) != NULL);
 }
 
 /* A directory above the files may be synced without them, such as /etc/ssh for the client's configuration. */
 static bool checks_apply(const char *pattern, const struct synced *synced, const struct preview *preview)
 {
 	glob_t found = {0};
+	if (!checks_may_apply(pattern, synced))
+		return false;
 	bool applies = fnmatch(pattern, synced->path, 0) == 0;
-	if (applies || !checks_may_apply(pattern, synced))
-		return applies;
+	if (applies)
+		return true;
 	for (size_t at = 0; preview != NULL && at < preview->count; at++)
 		applies |= fnmatch(pattern, preview->files[at].path, 0) == 0;
 	glob(pattern, 0, NULL, &found);

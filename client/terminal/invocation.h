@@ -20,6 +20,7 @@ enum cli_exit { EXIT_OK, EXIT_FAILED, EXIT_USAGE, EXIT_NOT_FOUND, EXIT_NO_CONNEC
 enum {
 	COMMAND_ARGUMENTS_MAX = 20, /* a node and its hosts */
 	COMMAND_FILES_MAX = 4096,   /* for commands that take files, which often come from a shell pattern */
+	COMMAND_OPTION_IDS_MAX = 256,
 };
 
 struct invocation {
@@ -48,7 +49,9 @@ struct invocation {
 	bool with_secrets, users, wait, forget, observers, trust_observers;
 	bool publish, former;
 	bool keep_modes, history, etcd, bare, patch, edits, revisions;
-	bool takes_local; /* the command has --local */
+	bool is_named
+	    [COMMAND_OPTION_IDS_MAX]; /* By enum option_id: the option was given, even if as "--restart=false". */
+	bool takes_local;             /* the command has --local */
 	bool dry_run, yes, archive, force, remove, json, local, recursive, long_form, read_only, admin, help, version;
 };
 

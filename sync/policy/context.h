@@ -19,6 +19,7 @@ struct choice {
 	const char *below;
 	int64_t since_ns;       /* by the wall clock: only local files that have changed after this time; 0: all */
 	bool is_only_for_added; /* it answers the question of etcfs sync add, so it leaves later holds alone */
+	bool goes_back;         /* It is etcfs restore --local, so the cluster's side is an earlier state. */
 };
 
 /* The facts about a name whose `templating` is not TEMPLATING_NONE. */

@@ -8,8 +8,8 @@
 /* Every member can read what is published. So a file is held, even if it is pushed, while it contains an SSH private
  * key, or one of etcfs's own secrets, such as the key of a member or of the cluster's CA (sync/source/private_keys.h).
  * Other TLS keys are synced. So is an SSH key if the cluster already has it, or has another one under the same name,
- * because somebody has then shared it on purpose. Outside /etc, a secret that only this machine has never gets here,
- * because the listing ignores it, with a warning. */
+ * because somebody has then shared it on purpose. A secret that only this machine has never gets here, because the
+ * listing ignores it, with a warning. */
 static void edits_hold_secrets(const struct policy *policy)
 {
 	FOR_EACH_NAME(name, policy->names) {

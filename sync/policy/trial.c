@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "sync/policy/access.h"
 #include "sync/policy/earlier.h"
 #include "sync/policy/outcome.h"
 #include "sync/policy/partial.h"
@@ -166,6 +167,17 @@ static bool trial_is_no_worse(const struct shell_result *with, const struct shel
 	return true;
 }
 
+static bool trial_revokes(const struct policy *policy, const struct trial *trial)
+{
+	enum side from = trial->step == STEP_PUBLISH ? SIDE_LOCAL : SIDE_CLUSTER;
+	FOR_EACH_NAME(name, policy->names)
+		if (trial_has(trial, name) &&
+		    (name->decision.is_revocation ||
+		     (name_exists(name, from) && access_find_removal(policy, name, from) != REMOVAL_NONE)))
+			return true;
+	return false;
+}
+
 /* Narrows the trial to one change that passes, or to TRIAL_NONE. The next round tries the others again. */
 static enum err trial_narrow(const struct policy *policy, const struct checker *checker, struct trial *trial,
                              struct problem *problem)
@@ -184,7 +196,8 @@ static enum err trial_narrow(const struct policy *policy, const struct checker *
 			if (!trial_has_any(trial, names, false))
 				break;
 			TRY(checker->run(checker->argument, trial, &with, problem));
-			if (trial_is_no_worse(&with, &without))
+			if (with.failure == NULL ||
+			    (trial_is_no_worse(&with, &without) && trial_revokes(policy, trial)))
 				return ERR_OK;
 			if (trial_has_any(trial, names, true))
 				break; /* its deletions may be halves of renames, so they are not tried alone */
@@ -297,47 +310,17 @@ static void trial_hold_others(const struct policy *policy, const struct trial *t
 	tree_fit(policy->names);
 }
 
-/* Whether a person has chosen each of the steps with `etcfs sync pull`. */
-static bool trial_is_pulled(const struct policy *policy, const struct trial *trial)
-{
-	FOR_EACH_NAME(name, policy->names)
-		if (trial_has(trial, name) && !name->decision.is_chosen)
-			return false;
-	return policy->choice != NULL && !policy->choice->is_only_for_added;
-}
-
-/* Numbers are not compared, because programs such as nginx put the time and their process ID into each message. */
-static bool trial_is_same_output(const char *one, const char *other)
-{
-	static const char digits[] = "0123456789";
-	for (;; one++, other++) {
-		size_t one_size = strspn(one, digits), other_size = strspn(other, digits);
-		one += one_size;
-		other += other_size;
-		if ((one_size == 0) != (other_size == 0) || *one != *other)
-			return false;
-		if (*one == '\0')
-			return true;
-	}
-}
-
-/* A check that fails in the same way on the installed files has not judged the change. It may be unable to see the new
- * files, or need a service that has failed. Access files have their own rules, which never install such a version.
- * After a local edit, the comparison proves nothing, because the check may have rejected both versions. */
-static enum err trial_is_unjudged(const struct policy *policy, const struct checker *checker, const struct trial *trial,
-                                  const struct shell_result *with, bool *ret_is_unjudged, struct problem *problem)
+/* Files that already fail must not block the way back to an earlier state. Access files have their own rules. */
+static enum err trial_excuses_restore(const struct policy *policy, const struct checker *checker,
+                                      const struct shell_result *with, bool *ret_excuses, struct problem *problem)
 {
 	struct shell_result without;
-	*ret_is_unjudged = false;
-	FOR_EACH_NAME(name, policy->names)
-		if (name_controls_access(name) ||
-		    (!name_is_base(name, SIDE_LOCAL) && name->saved.mark != CAUSE_GENERATED))
-			return ERR_OK;
-	if (trial->step != STEP_APPLY || with->timed_out)
+	*ret_excuses = false;
+	if (policy->choice == NULL || !policy->choice->goes_back || with->timed_out ||
+	    names_have(policy->names, name_controls_access))
 		return ERR_OK;
 	TRY(checker->run(checker->argument, &(struct trial){.part = TRIAL_NONE}, &without, problem));
-	*ret_is_unjudged = without.failure != NULL && strcmp(with->failure, without.failure) == 0 &&
-	                   trial_is_same_output(with->output ?: "", without.output ?: "");
+	*ret_excuses = without.failure != NULL;
 	return ERR_OK;
 }
 
@@ -348,7 +331,8 @@ static enum err trial_is_unjudged(const struct policy *policy, const struct chec
  *    checked again without those, as other machines would get them. If only that fails, they need a held file.
  *  - An incoming change is checked on top of the local files. Unpublished edits are left out only if the local files
  *    are already failing, because files that pass must not be broken by a change that only passes without them.
- *  - A pull overrides a check that has not judged the change. The checks run again before the reload.
+ *  - A check that already fails excuses only revocations and a restore. It may stop at its first error, so even the
+ *    same output does not prove that a change is good. The checks run again before the reload.
  *  - If an incoming access file fails, the lines that it removes are still removed where the checks allow it, because
  *    that may be a revocation. The rest of the file is held as partly applied.
  */
@@ -369,15 +353,10 @@ enum err trial_check(const struct policy *policy, enum step step, struct checker
 	}
 	if (result.failure == NULL)
 		return ERR_OK;
-	bool is_unjudged;
-	TRY(trial_is_unjudged(policy, checker, &trial, &result, &is_unjudged, ret_problem));
-	if (is_unjudged && trial_is_pulled(policy, &trial))
+	bool is_excused;
+	TRY(trial_excuses_restore(policy, checker, &result, &is_excused, ret_problem));
+	if (is_excused)
 		return ERR_OK;
-	if (is_unjudged)
-		result.failure = arena_format(policy->arena,
-		                              "%s; it fails in the same way on the installed files, so if the change "
-		                              "is correct, run 'etcfs sync pull %s' on that machine",
-		                              result.failure, policy->synced->path);
 	trial.part = TRIAL_NONE;
 	trial.sudoers = bytes_of_string(policy->ask->sudoers(policy->arena));
 	if (!result.timed_out)

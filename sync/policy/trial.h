@@ -5,9 +5,9 @@
  *  1. All steps pass or fail together, as the machines that get them will see them.
  *  2. Local changes that are not published are left out of the check if they would decide it. So a local typo does not
  *     block the cluster's changes, and no edit is published that only works with a file that is held here.
- *  3. If that fails, each change of access files gets a check of its own. It also passes if the check reports
- *     nothing that it does not report without the change. A sudoers file is left out if a file that is not
- *     applied with it has taken over one of its rules, or restricts one of its new rules.
+ *  3. If that fails, each change of access files gets a check of its own. One that takes access away also
+ *     passes if the check reports nothing that it does not report without the change. A sudoers file is left out if a
+ *     file that is not applied with it has taken over one of its rules, or restricts one of its new rules.
  *  4. An incoming access file that still fails is applied in part if it removes lines: sync/policy/partial.h.
  */
 #pragma once

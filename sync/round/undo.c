@@ -151,6 +151,7 @@ static enum err undo_make_steps(struct round *round, struct undo *undo, struct p
 void undo_run(struct round *round, struct undo *undo)
 {
 	struct round *past = &undo->past;
+	undo->choice.goes_back = true;
 	undo->synced = *round->synced;
 	undo->synced.file = arena_format(&round->arena, "undo:%s", round->synced->file);
 	*past = (struct round){.synced = &undo->synced, .choice = &undo->choice, .cluster = round->cluster};

@@ -18,7 +18,7 @@ static void files_ignore_unit_links(const struct source *source)
 		return;
 	FOR_EACH_NAME(name, &source->state->names) {
 		bool is_link_there = S_ISLNK(name->at[SIDE_CLUSTER].mode);
-		name->facts.is_ignored =
+		name->facts.is_ignored |=
 		    S_ISLNK(name->at[SIDE_LOCAL].mode) || (is_link_there && !name_exists(name, SIDE_LOCAL));
 		if (is_link_there && name->facts.is_listed[SIDE_CLUSTER])
 			name->facts.refusals[SIDE_CLUSTER] = cause_of(CAUSE_MASKED);
@@ -177,8 +177,8 @@ enum err files_list(struct source *source, struct circumstances *circumstances, 
 	FOR_EACH_NAME(name, names)
 		install_look_at_copies(name, &source->owners, source->arena);
 	files_date(source, circumstances);
-	files_ignore_unit_links(source);
 	private_keys_ignore(source, &(const char *){NULL});
+	files_ignore_unit_links(source);
 	return ERR_OK;
 }
 
@@ -195,14 +195,14 @@ static enum err files_check_system_file(const struct source *source, struct prob
 }
 
 /* The whole path is not syncable if it was added with --allow-system-file but is a directory on either side. Neither is
- * a path outside /etc that only this machine has, if it is itself an SSH private key or one of etcfs's own secrets,
+ * a path that only this machine has, if it is itself an SSH private key or one of etcfs's own secrets,
  * because every member could read it. Such a secret below the path is only skipped, with a warning. */
 enum err files_complete(struct source *source, struct problem *ret_problem)
 {
 	const char *finding;
 	access_classify(source->synced, &source->state->names);
-	files_ignore_unit_links(source);
 	const struct name *secret = private_keys_ignore(source, &finding);
+	files_ignore_unit_links(source);
 	if (secret != NULL && secret->parent == NULL)
 		return source_blame(source, CAUSE_NOT_SYNCABLE,
 		                    problem_set(ret_problem, "it cannot be synced, because %s", finding));

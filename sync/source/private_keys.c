@@ -90,8 +90,6 @@ const struct name *private_keys_ignore(struct source *source, const char **ret_f
 {
 	const struct names *names = &source->state->names;
 	const struct name *first = NULL;
-	if (!synced_is_outside_etc(source->synced))
-		return NULL;
 	FOR_EACH_NAME(name, names) {
 		const char *finding = key_is_only_here(name) ? private_keys_find(source, name) : NULL;
 		name->facts.is_ignored = finding != NULL || (key_is_only_here(name) && key_is_public_half(names, name));

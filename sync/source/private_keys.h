@@ -2,8 +2,8 @@
 /*
  * Recognizes private keys by their contents: those of SSH, and those of the cluster.
  *
- * Outside /etc, both sides leave such a file alone. But release 0.3 synced keys and certificates in /etc, and sync must
- * not drop them silently. There, a certificate is therefore still synced, and publishing a private key is held.
+ * If only this machine has such a file, both sides leave it alone. If a key appears in a file that is already synced,
+ * publishing that edit is held.
  */
 #pragma once
 
@@ -11,5 +11,6 @@
 
 /* As `find_secret` of struct questions. */
 const char *private_keys_find(struct source *source, const struct name *name);
-/* Call this after each listing. It ignores the secrets that only this machine has, and returns the first, or NULL. */
+/* Call this first after each listing, because it sets `is_ignored` of every name. It ignores the secrets that only this
+ * machine has, and returns the first, or NULL. */
 const struct name *private_keys_ignore(struct source *source, const char **ret_finding);

@@ -51,7 +51,7 @@ def holds_stay_and_pending_changes_pass(site):
         a.sh(f"{FILES}; {ADD}; echo ours | tee app/a >declined; echo 1 >$ROOT/reloads")
         for name in ("app/a", "declined"):
             save(site[1] / name, "theirs\n")
-        a.sync("add /etc/declined", status=1)
+        a.add_held("/etc/declined")
         a.serve()
         until(lambda: 'sync_held file="/etc/app/a"' in load(a.log), ARRIVAL_SECONDS, "the conflict is recorded")
         _install(a, BUILDDIR)

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from lib.cluster import SteadyCluster
 from lib.harness import BUILDDIR, DROP_MOUNTS, children, expect, of_threads, scaled, sh, spawn, until
+from mount.commands.terminal import converse
 
 ARRIVAL_SECONDS = 20
 ENTER = f"""mount --all --fstab "$0/fstab" || exit
@@ -77,6 +78,17 @@ class Machine:
     def begin(self, script, **options):
         return subprocess.Popen(self.enter("sh", "-ec", f"cd /etc; umask 022; {script}"), text=True,
                                 env={**os.environ, **self._environment()}, **options)
+
+    def typed(self, script, answer, status=0):
+        """As sh(), on a terminal. The answer is typed at each question; without one, there must be no question."""
+        ended, shown = converse(["env", *(f"{name}={value}" for name, value in self._environment().items()),
+                                 *self.enter("sh", "-ec", f"cd /etc; umask 022; {script}")], answer)
+        expect(status in (None, ended) and bool(answer) == ("[y/N]" in shown), f"{script} ended with {ended}:\n{shown}")
+        return shown
+
+    def add_held(self, words):
+        """Adds paths whose files differ from the cluster's, and declines to replace them."""
+        return self.typed(f"etcfs sync add {words}", "n", status=1)
 
     def sync(self, words, status=0):
         return self.sh(f"etcfs sync {words}", status=status)

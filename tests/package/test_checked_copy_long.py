@@ -88,20 +88,13 @@ def a_container_gets_changes_and_restarts_despite_a_typo(server):
 
 
 @after(a_container_gets_changes_and_restarts_despite_a_typo)
-def a_pull_installs_the_correction_that_a_check_in_the_running_container_refuses(server):
-    said = server.run("etcfs sync add /etc/proxy --check 'podman exec proxy nginx -t' "
-                      "--reload 'podman exec proxy nginx -s reload'")
-    expect("sees the installed files" in said, said)
-    _save_answer(server, "fourth; typo")
-    server.wait("grep typo /etc/proxy/site.conf", "the check accepts the typo")
-    _save_answer(server, "fourth")
-    server.wait("etcfs sync --json | grep \"run 'etcfs sync pull /etc/proxy'\"", "the hold advises a pull")
-    server.run("etcfs sync pull --yes /etc/proxy")
-    _wait_answer(server, "fourth")
+def a_check_in_the_running_container_is_refused(server):
+    said = server.run("etcfs sync add /etc/proxy --check 'podman exec proxy nginx -t'", 2)
+    expect("sees the installed files" in said and "podman run" in server.run("etcfs sync list"), said)
 
 
 if __name__ == "__main__":
     run(Server, redis_returns_to_its_previous_files_and_boots_despite_a_typo,
         a_container_gets_changes_and_restarts_despite_a_typo,
-        a_pull_installs_the_correction_that_a_check_in_the_running_container_refuses,
+        a_check_in_the_running_container_is_refused,
         needs=["mmdebstrap", "nginx", "ip", "nsenter", "unshare"], prepare=need_control_groups)

@@ -64,7 +64,7 @@ def expect_stopped_by_check(site, command, path):
     before = site[2].run(f"cat {path}")
     said = site[1].run(f"{command} && etcfs rollout --wait {path}", 1)
     expect("check_failed" in said and site[2].run(f"cat {path}") == before, f"the mistake stays on n1:\n{said}")
-    site[1].run(f"etcfs sync pull {path}")
+    site[1].run(f"etcfs sync pull --yes {path}")
 
 
 def three_machines_are_a_cluster(site):

@@ -189,8 +189,8 @@ def a_failed_service_is_started_although_its_check_needs_it(way):
     service.wait("systemctl is-failed NAME", "it has failed")
     service.save("second")
     if way.is_copy:
-        expect(f"etcfs sync pull {service.folder}" in service.wait_state("check_failed"), "it advises one command")
-        service.run("etcfs sync pull --yes DIR")
+        service.wait_state("check_failed")
+        service.run("etcfs sync pull --check true DIR")
     service.wait_loaded("second")
     service.wait_state("done")
 

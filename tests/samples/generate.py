@@ -186,7 +186,7 @@ def make_recovered(sample):
 
 def make_holds(node, machine):
     save(node / "declined", "theirs\n")
-    machine.sync("add /etc/declined", status=1)
+    machine.add_held("/etc/declined")
     machine.sh("echo ours >app/a")
     save(node / "app/a", "theirs\n")
     machine.serve()

@@ -38,6 +38,7 @@ SYNC_TESTS_EXHAUSTIVE = \
 	tests/sync/test_keys.py \
 	tests/sync/test_owners.py \
 	tests/sync/test_places.py \
+	tests/sync/test_questions.py \
 	tests/sync/test_random.py \
 	tests/sync/test_random_faults.py \
 	tests/sync/test_readiness.py \

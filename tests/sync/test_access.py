@@ -42,6 +42,15 @@ def _causes(machine):
     return {file["path"]: file["cause"] for file in machine.paths()["/etc/sudoers.d"]["files"]}
 
 
+@contextlib.contextmanager
+def _sharing_sudoers(site, script):
+    with site.machines(2) as machines:
+        for machine in machines:
+            machine.sh(f"{SUDOERS}; {script}; etcfs sync add --yes /etc/sudoers.d")
+            machine.serve().settle("/etc/sudoers.d")
+        yield machines
+
+
 def _make_strict(machine):
     save(machine.root / "bin/visudo", STRICT_VISUDO)
     (machine.root / "bin/visudo").chmod(0o755)
@@ -195,8 +204,7 @@ def a_typo_in_another_file_blocks_no_revocation(site):
 
 def a_line_that_one_machine_rejects_blocks_no_revocation_there(site):
     anna, bert, dora = (f"{name} ALL=ALL\n" for name in ("anna", "bert", "dora"))
-    with site.syncing(2, f"{SUDOERS}; printf '{anna}{bert}{dora}' >{TEAM}", path="/etc/sudoers.d") as (a, b):
-        b.sh("cp -p $ROOT/../m1/etc/sudoers .")
+    with _sharing_sudoers(site, f"printf '{anna}{bert}{dora}' >{TEAM}") as (a, b):
         _make_strict(b)
         for published, installed, cause in ((anna + bert + dora + WILDCARD, anna + bert + dora, "change-fails-check"),
                                             (anna + dora + WILDCARD, anna + dora, "change-partly-applied"),
@@ -370,7 +378,7 @@ def a_revocation_may_remove_or_move_an_error(site):
 
 def an_open_editor_changes_nothing_until_it_saves(site):
     """The sudoedit and visudo of sudo-rs save into a descriptor that they have opened at the start."""
-    with site.syncing(2, f"{SUDOERS}; printf '%s ALL=ALL\\n' anna bert >{TEAM}", path="/etc/sudoers.d") as (a, b):
+    with _sharing_sudoers(site, f"printf '%s ALL=ALL\\n' anna bert >{TEAM}") as (a, b):
         with open(b / "sudoers.d/team", "r+", encoding="ascii") as editor:
             os.fchmod(editor.fileno(), 0o644)
             a.sh("echo carl ALL=ALL >sudoers.d/carl")
@@ -389,7 +397,7 @@ def an_open_editor_and_a_rejected_line_together_block_no_revocation(site):
 
 
 def a_save_into_a_replaced_file_is_reported_even_after_an_ack(site):
-    with site.syncing(2, f"{SUDOERS}; printf '%s ALL=ALL\\n' anna bert >{TEAM}", path="/etc/sudoers.d") as (a, b):
+    with _sharing_sudoers(site, f"printf '%s ALL=ALL\\n' anna bert >{TEAM}") as (a, b):
         with contextlib.ExitStack() as stack:
             editors = []
             for name in ("carl", "dora", "emil"):

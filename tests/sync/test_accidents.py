@@ -428,7 +428,7 @@ def add_offers_a_push_unless_the_new_options_forbid_it(site):
         sh(APP, cwd=site[1].mount)
         for machine, option in zip(machines, ("--receive-only", "")):
             machine.sh("mkdir app; echo mine >app/main")
-            said = machine.sync(f"add {option} /etc/app 2>&1 </dev/null", status=1)
+            said = machine.add_held(f"{option} /etc/app")
             expect("sync pull /etc/app " in said and ("sync push /etc/app " in said) == (option == ""), said)
 
 

@@ -191,28 +191,36 @@ def a_check_that_could_not_see_the_files_is_refused(site):
         expect("--check on these files" in said, said)
 
 
-def a_pull_overrides_only_a_check_that_has_not_judged_the_change(site):
-    """Like one in a container, this check does not see the new files: it reads a copy that the reload makes. Like
-    nginx, it prints its process ID."""
-    blind = "--check 'echo pid $$; ! grep -s bad $ROOT/seen' --reload 'cp /etc/app/main $ROOT/seen'"
-    with site.syncing(1, APP, blind) as (a,):
-        for text in "bad", "corrected":
-            save(site[1] / "app/main", text)
-            a.sh("etcfs rollout --wait /app", status=int(text != "bad"))
-        a.wait_held("/etc/app/main", "run 'etcfs sync pull /etc/app'")
-        a.sync("pull --yes /etc/app", status=None)
-        expect(a.text("app/main") == "corrected" and a.sh("cat $ROOT/seen") == "bad", "it is installed, not reloaded")
-        said = a.sync("add --yes /etc/app --check 'podman exec proxy nginx -t'")
-        expect("sees the installed files" in said, said)
-    with site.syncing(1, APP, CHECK) as (a,):
+def only_check_true_lets_a_pull_past_a_failing_check(site):
+    """Like nginx -t, this check stops at its first error, so an outage hides a typo."""
+    options = "--check 'test ! -e $ROOT/outage && ! grep -q bad /etc/app/main' --reload 'cp /etc/app/main $ROOT/seen'"
+    with site.machines(1) as (a,):
+        a.sh(f"{APP}; etcfs sync add /etc/app {options}; touch $ROOT/outage")
+        listed = a.sync("list")
         save(site[1] / "app/main", "bad")
-        a.wait_held("/etc/app/main", "exited with status 3")
         a.sync("pull --yes /etc/app", status=1)
-        expect(a.text("app/main") == "good\n" and "pull" not in a.sync("", status=1), "a judged change stays out")
-        a.sh("echo bad >app/main; echo edited >app/other")
-        save(site[1] / "app/new", "new")
-        a.sync("pull --yes /etc/app", status=1)
-        expect(a.text("app/new") is None, "a local edit that fails in the same way does not excuse the change")
+        expect(a.text("app/main") == "good\n", "the typo stays out")
+        save(site[1] / "app/main", "corrected")
+        a.sync("pull --check false /etc/app", status=1)
+        a.sync("pull --check true /etc/app")
+        expect(a.text("app/main") == a.sh("cat $ROOT/seen") == "corrected", "it is installed and reloaded")
+        said = a.sync("add --yes /etc/app --check 'podman exec proxy nginx -t'", status=2)
+        expect("sees the installed files" in said and a.sync("list") == listed, f"the path keeps its check: {said}")
+
+
+def a_failing_check_excuses_a_revocation_but_no_grant(site):
+    with site.machines(1) as (a,):
+        a.sh("mkdir ssh/keys; printf 'one\\ntwo\\n' >ssh/keys/anna; "
+             "etcfs sync add /etc/ssh/keys --check 'echo outage; test ! -e $ROOT/outage'; touch $ROOT/outage")
+        for name, text, installed in ("anna", "one\n", "one\n"), ("bert", "new\n", None):
+            save(site[1] / f"ssh/keys/{name}", text)
+            a.sync("add /etc/ssh/keys", status=None)
+            expect(a.text(f"ssh/keys/{name}") == installed, f"{name} has {installed!r}")
+        a.sh("mkdir sudoers.d; echo 'typo(' >sudoers; etcfs sync add /etc/sudoers.d", status=None)
+        sh("mkdir -p sudoers.d; echo anna ALL=ALL >sudoers.d/anna", cwd=site[1].mount)
+        a.sync("pull --yes /etc/sudoers.d", status=1)
+        a.sync("pull --check true /etc/sudoers.d")
+        expect(a.text("sudoers.d/anna"), "--check also replaces the built-in checks")
 
 
 if __name__ == "__main__":

@@ -26,7 +26,7 @@ def repeated_options_all_apply(site):
     with site.machines(1) as (a,):
         a.sh(f"{APP}; useradd -G sudo,adm anna")
         a.sync("add /etc/app --check false --check true", status=1)
-        a.sync("add /etc/app --reload 'echo 1 >>/etc/ran' --reload 'echo 2 >>/etc/ran'")
+        a.sync("add /etc/app --check '' --reload 'echo 1 >>/etc/ran' --reload 'echo 2 >>/etc/ran'")
         a.sh("echo two >app/main; etcfs sync push /etc/app")
         expect(a.text("ran") == "1\n2\n" * 2, "both reloads run, from the command line and from the list")
         a.sync("add --yes --users --groups sudo --groups adm")
@@ -45,10 +45,52 @@ def list_shows_the_options_and_add_names_those_it_drops(site):
         expect(a.sh(f"{OFFLINE} list") == f"/etc/app {options} --receive-only\n", "the line can be pasted")
         (listed,) = json.loads(a.sync("list --json"))["paths"]
         expect(listed["checks"] == ["test 'a b' != c"] and listed["receive_only"], f"the JSON is {listed}")
-        _says(a.sync("add /etc/app", status=1), "with --receive-only to keep")
-        _says(a.sync("add /etc/app --receive-only"), f"dropped: {options}\n")
+        _says(a.sync("add /etc/app --receive-only=false", status=1), "keep --receive-only, or pass --yes")
+        _says(a.sync("add /etc/app --check '' --reload= --on-conflict ''"), f"dropped: {options}\n")
         a.sh("echo paused = maybe >>etcfs-sync/etc:app")
-        _says(a.sync("list", status=1), "etc:app", "maybe")
+        for words in "list", "add --yes /etc/app":
+            _says(a.sync(words, status=1), "etc:app", "maybe")
+
+
+def a_repeated_add_changes_only_what_it_names(site):
+    options = {"as": "/staging/app", "except": "key", "check": "true", "reload": "/bin/true", "test": "true",
+               "test-timeout": "9s", "stopped-if": "false", "on-conflict": "cluster"}
+
+    def listed(*more):
+        wanted = ["/etc/app", *(f"--{name} {value}" for name, value in options.items()), *more]
+        return a.sync("list").replace(" --staged=false", "") == " ".join(wanted) + "\n"
+    with site.machines(1) as (a,):
+        a.sh(f"{APP}; echo secret >app/key")
+        for name, value in options.items():
+            a.sync(f"add --yes /etc/app --{name} {value}" + " --except key" * (name == "as"))
+        expect(listed() and sorted(tree(site[1] / "staging/app")) == ["main"], a.sync("list"))
+        a.sync("add /etc/app --receive-only --staged=false")
+        a.sync("add --yes /etc/app --except more --check :")
+        options.update({"except": "key --except more", "check": ":"})
+        expect(listed("--receive-only"), f"exceptions accumulate, and a check is replaced: {a.sync('list')}")
+        expect("--staged=false" in a.sync("list") and "dropped" in a.sync("add /etc/app --staged"), "an opt-out stays")
+        a.sync("add --yes /etc/app --receive-only=false --except '' --except key --test '' --stopped-if '' --as ''")
+        options = {"except": "key", "check": ":", "reload": "/bin/true", "on-conflict": "cluster"}
+        expect(listed(), f"empty values drop options: {a.sync('list')}")
+        a.sh("echo 'path = /etc/app' | etcfs sync import --yes -")
+        expect(a.sync("list") == "/etc/app\n", "an import replaces the whole entry")
+        a.sh("useradd -G sudo anna; etcfs sync add --yes --users --groups sudo; etcfs sync add --users --except bert")
+        _says(a.sync("list"), "--users --except bert --groups sudo")
+
+
+def a_known_service_gets_its_check(site):
+    def add(words):
+        said = a.sh(f"etcfs sync remove /etc/nginx || true; etcfs sync add {words}", status=None)
+        return said + a.sync("list")
+    with site.machines(1) as (a,):
+        a.sh("mkdir nginx; echo good >nginx/main; echo 'grep good /etc/nginx/main' >$ROOT/bin/nginx; "
+             "chmod +x $ROOT/bin/nginx")
+        _says(add("/etc/nginx"), "gets the check 'nginx -t'", "/etc/nginx --check 'nginx -t'\n")
+        for option in "--check true", "--check ''":
+            expect("nginx -t" not in add(f"/etc/nginx {option}"), f"{option} replaces it")
+        expect("nginx -t" not in a.sync("add /etc/nginx") + a.sync("list"), "a repeated add does not bring it back")
+        a.sh("echo exit 1 >$ROOT/bin/nginx")
+        _says(add("/etc/nginx"), "gets no check, because 'nginx -t' fails", "\n/etc/nginx\n")
 
 
 def a_pause_needs_no_daemon_and_survives_add(site):
@@ -183,7 +225,7 @@ def add_prints_no_private_content(site):
                        f"echo SECRET {machine.name} | tee m1 m2 d/f ../closed/f; chmod 640 {machine.name};"
                        f"echo SECRET PRIVATE KEY {machine.name} >careless")
         a.sync("add --yes /etc/app /etc/closed/f")
-        said = b.sync("add /etc/app /etc/closed/f", status=1)
+        said = b.sync("add /etc/app /etc/closed/f", status=1) + b.add_held("/etc/app /etc/closed/f")
         _says(b.sync("diff", status=1), "+SECRET m2")
         said += b.sync("add --dry-run /etc/app") + b.sync("add --yes /etc/app /etc/closed/f")
         expect("SECRET" not in said and "+public m2" in said, f"only public contents are shown:\n{said}")

@@ -92,6 +92,8 @@ def add_asks_before_it_replaces_and_keeps_the_old_files(site):
         expect("sent     /etc/app/main" in a.sync("add /etc/app/"), "add names what it sends")
         b.sh("mkdir app; echo mine >app/main; echo extra >app/extra")
         said = b.sync("add app", status=1)
+        expect("-one\n+mine\n" in said and "--yes" in said and b.paths() == {}, f"a script adds nothing:\n{said}")
+        said = b.add_held("app")
         expect("-one\n+mine\n" in said and "etcfs sync pull /etc/app" in said, f"it shows the difference:\n{said}")
         expect(b.text("app/main") == "mine\n" and not (site[1] / "app/extra").exists(), "nothing has changed")
         kept = b.sync("add --yes /etc/app").split("were here before are in /etc/")[1].split()[0]
@@ -161,7 +163,7 @@ def the_removal_of_everything_is_held(site):
             a.sh("rm app/later")
             _alike(a, b)
         a.sh("rm -r app")
-        a.sync("push /etc/app")
+        a.sync("push --yes /etc/app")
         until(lambda: not (b / "app").exists(), ARRIVAL_SECONDS, "the receiver honours the push")
         expect(not (site[1] / "app").exists(), "the key is gone")
 
@@ -183,7 +185,7 @@ def what_dpkg_changes_is_held(site):
         b.kill()
         dpkg(b, "echo upgraded >app/main; rm app/conf.d/site")
         b.serve().wait_held("/etc/app/main", "while dpkg was running")
-        a.sync("push /etc/app")
+        a.sync("push --yes /etc/app")
         b.wait_same()
         expect(b.text("app/main.dpkg-old") is None, "its litter stays")
 
@@ -360,8 +362,9 @@ def local_files_that_cannot_travel_are_held(site):
              "head -c 1100000 /dev/zero >large; : >setuid; chmod 4755 setuid; : >list; setfacl -m u:5:r list; "
              ": >nameless; chown 4711 nameless; mkfifo pipe; mv * ../app")
         for name, reason in (("large", "--max-file-size"), ("setuid", "setgid bit"), ("list", "access control list"),
-                             ("nameless", "has no name"), ("copy", "SSH host key")):
+                             ("nameless", "has no name")):
             a.wait_held(f"/etc/app/{name}", reason)
+        expect("copy is not synced, because it" in a.sync("", status=1), "a host key is skipped with a warning")
         _passes(a, b, "1")
         expect(sorted(os.listdir(site[1] / "app")) == ["conf.d", "later", "main"], "none was sent")
 
@@ -402,7 +405,7 @@ def roles_and_own_files(site):
     with site.syncing(2, f"{APP}; cd app; mkdir d; echo a | tee conf.d/local-a x.own d/f top",
                       "--as /staging/app --except 'conf.d/local*' --except '*.own' --except d/ "
                       "--except ./top") as (a, b):
-        expect("with --except" in a.sync("add /etc/app --as /staging/app", status=1), "none is dropped in silence")
+        expect("keep --except" in a.sync("add /etc/app --except ''", status=1), "none is dropped in silence")
         expect(sorted(tree(site[1] / "staging/app")) == ["conf.d", "conf.d/site", "main"], "the key has the rest")
         expect("same     /etc/app as /staging/app\n" == a.sync(""), "etcfs sync names the key")
         b.sh("rm -r app/conf.d")
@@ -468,7 +471,7 @@ def another_cluster_changes_nothing(site):
         for name in ("main", "new", "conf.d/site"):
             a.wait_held(f"/etc/app/{name}", "the cluster was restored")
         expect(a.text("app/main") == "one\n" and not (other[1] / "app/conf.d").exists(), "both sides are as before")
-        a.sync("push /etc/app")
+        a.sync("push --yes /etc/app")
         expect(tree(other[1] / "app") == tree(a / "app"), "push restores the cluster from the machine")
 
 

@@ -193,6 +193,11 @@ def add_keeps_text_as_it_is_and_refuses_what_cannot_work(site):
         first, second = json.loads(a.sh(add)), json.loads(a.sh(add))
         expect(first["changed"] and not second["changed"] and second["services"][0]["checks"] == [check], second)
         expect('"KEY=/a \\"%%b"' in a.sh("cat systemd/system/etcfs-reload@*/*"), "the key is escaped for systemd")
+        for words, settings in (("--restart", ('/a "%b', [check], True)), ("/app", ("/app", [check], True)),
+                                ("/other --check ''", ("/other", [], True)),
+                                ("'' --restart=false", ("/app", [], False))):
+            (now,) = json.loads(a.sh(f"etcfs service add --json app {words} 2>/dev/null"))["services"]
+            expect((now["key"], now["checks"], now["restart"]) == settings, f"only {words} is changed: {now}")
         said = a.sh("chown redis app/conf; echo app.service >$ROOT/units/alias.service.Id; "
                     "etcfs service add alias /app --check ngnix")
         expect(all(text in said for text in ("can change /app/conf", "ngnix: not found", "app now starts")), said)

@@ -119,8 +119,13 @@ def ssh_keys_stay_on_their_machine(site):
         expect(os.listdir(site[1] / "root-ssh") == ["authorized_keys"], "no key was published")
         expect(tree(b.root / "home/.ssh") == {**own, "authorized_keys": ("-rw-r--r--", "m1\n")}, "or replaced")
         a.sh("mkdir app; cd /root/.ssh; cat deploy >>authorized_keys; cp deploy /var/lib; cp deploy /etc/app")
-        for words in ("/root/.ssh --as /root-ssh", "/var/lib/deploy --as /deploy", "/etc/app"):
+        for words in ("/root/.ssh --as /root-ssh", "/var/lib/deploy --as /deploy"):
             _says(a.sync(f"add --yes {words}", status=1), "it contains an SSH private key")
+        b.sh("mkdir app; cp /root/.ssh/id_ed25519* app")
+        for machine in (a, b):
+            _says(machine.sync("add --yes /etc/app"), "is not synced, because it contains an SSH private key")
+        expect(sorted(tree(b / "app")) == ["id_ed25519", "id_ed25519.pub"] and not tree(site[1] / "app"),
+               "in /etc too, a key is neither published nor removed")
         save(site[1] / "app/deploy", b.sh("cat /root/.ssh/deploy"))
         a.sync("push --yes /etc/app")  # a key that was shared on purpose can be replaced
 
@@ -142,7 +147,7 @@ def a_skipped_key_does_not_hide_the_deletion_of_all_files(site):
 def a_held_private_key_does_not_delay_a_revocation(site):
     with site.machines(1) as (a,):
         add = "etcfs sync add --yes /etc/app --check true"
-        a.sh(f"mkdir app; echo old | tee app/authorized_keys app/main; {add}")
+        a.sh(f"mkdir app; echo old | tee app/authorized_keys app/main app/key; {add}")
         a.sh(f"{KEYGEN} ed25519 -f $ROOT/key; cp $ROOT/key app; : >app/authorized_keys; {add}", status=1)
         expect(load(site[1] / "app/authorized_keys") == "", "the revocation is published")
         a.sh(f"echo new >app/main; {add}", status=1)

@@ -129,7 +129,7 @@ def saved_directories_look_like_their_originals(site):
              "chmod 711 app/changed; chown sshd:users app/*/; touch app/changed/own app/gone/own")
         show = "stat -c '%n %a %U:%G' . etc etc/app etc/app/*/"
         before = a.sh(f"cd /; {show}")
-        a.sync("pull /etc/app")
+        a.sync("pull --yes /etc/app")
         saved = a.sh(f"cd etcfs-sync/.kept/*; {show}")
         expect(saved == before, f"cp -a would restore the modes and owners:\n{saved}")
         expect(a.sh("stat -c %a:%U etcfs-sync/.kept") == "700:root\n", "only root can reach them")

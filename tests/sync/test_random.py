@@ -154,7 +154,7 @@ class Trial:
                    f"{line[:12]} of {name} is lost")
         print(f"{len(self.owed)} lines are there; {sum(map(len, held.values()))} holds; so far {dict(self.faults)}")
         for machine in self.machines:
-            machine.sync("pull /etc/app")
+            machine.sync("pull --yes /etc/app")
             sh(f"diff -r {machine / 'app'} {self.site[1] / 'app'} && rm -rf {machine / 'etcfs-sync/.kept'}")
         self.owed = {line: name for line, name in self.owed.items() if line in cluster.get(name, ("", ""))[1]}
 

@@ -331,7 +331,9 @@ def pull_warns_about_an_unreleased_change(site):
         _wait_plan(site, "/app", "approval")
         expect("warning" not in a.sync("pull /etc/app"), "there is nothing to install")
         save(site[1] / "app/main", "new\n")
-        expect("has not released" in a.sync("pull /etc/app") and a.text("app/main") == "new\n", "it warns")
+        expect("has not released" in a.sync("pull /etc/app", status=1), "it warns, and a script must confirm")
+        a.sync("pull --yes /etc/app")
+        expect(a.text("app/main") == "new\n", "the change is installed")
 
 
 if __name__ == "__main__":

@@ -67,7 +67,7 @@ def an_upgrade_and_a_removal_stay_on_their_machine(site):
         a.wait_held("/etc/app/edited", HELD)
         _passes(a, b, "removed")
         expect(a.text("app/edited.rpmsave") == "mine\n" and _files(b) == before, f"the other has {_files(b)}")
-        a.sync("push /etc/app")
+        a.sync("push --yes /etc/app")
         until(lambda: not _files(b), ARRIVAL_SECONDS, "a push removes the files, and brings no backup of rpm")
 
 

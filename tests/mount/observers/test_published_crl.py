@@ -31,6 +31,8 @@ def the_quorum_is_protected(cluster):
     said = publish(cluster, "n2", "n3", status=FAILED)
     expect("voter n2 (" in said and "voter n3 (" in said and "only 1 of 3 voters" in said, said)
     expect("will be disconnected" in publish(cluster, "--dry-run", "n3"), "one voter may go")
+    expect("--yes" in cluster[1].etcfs("cert", "revoke", "--publish", "n3", status=FAILED, cwd=cluster.folder),
+           "a script must confirm that")
     cluster.cert("node", "n2")
     cluster[3].stop()
     until(lambda: not cluster[1].members()["n3"]["reachable"], READY_SECONDS, "n3 is missed")

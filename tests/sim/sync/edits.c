@@ -251,7 +251,7 @@ static bool edit_create(struct machine *machine)
 	return name != NULL && save(machine, name, new_line());
 }
 
-/* Outside /etc, the views leave the file out until a power cut has emptied it, so its excuse has to name it. */
+/* The views leave the file out until a power cut has emptied it, so its excuse has to name it. */
 static bool edit_private_key(struct machine *machine)
 {
 	checker_excuse(EXCUSES_HOLDS, machine, "/deploy", "private-key");

@@ -251,6 +251,7 @@ static void machine_add_options(const struct machine *machine, struct invocation
 	invocation->staged = setup->is_staged;
 	invocation->on_conflict = setup->on_conflict;
 	invocation->receive_only = machine->is_receive_only;
+	invocation->is_named[OPT_STAGED] = invocation->is_named[OPT_RECEIVE_ONLY] = true;
 }
 
 /* The list is another machine's, as from `etcfs sync export`. */

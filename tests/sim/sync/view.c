@@ -169,7 +169,7 @@ static void view_add_tree(struct view *view, const struct inode *inode, const ch
 {
 	const struct image *image = &inode->now;
 	bool is_skipped = strcmp(name, GENERATED_NAME) == 0 || strchr(name, '~') != NULL ||
-	                  (world_is(SHAPE_OUTSIDE) && strstr(inode_text(inode), PRIVATE_KEY) != NULL);
+	                  (world_is(SHAPES_CONFIG) && strstr(inode_text(inode), PRIVATE_KEY) != NULL);
 	if (is_skipped)
 		return;
 	name = S_ISDIR(image->mode) ? FORMAT("%s/", name) : name;

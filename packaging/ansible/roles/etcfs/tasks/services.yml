@@ -11,12 +11,13 @@
     quiet: true
   loop: "{{ etcfs_services }}"
 
-# The command module would expand variables in the checks despite their quotes.
+# The command module would expand variables in the checks despite their quotes. Every setting is named,
+# because one that is not would keep its earlier value.
 - name: Add the services
   ansible.builtin.shell:
     cmd: >-
-      etcfs service add --json {{ item.unit | quote }} {{ item.path | quote if 'path' in item else '' }}
-      {{ '--restart' if item.restart | default(false) | bool else '' }}
+      etcfs service add --json {{ item.unit | quote }} {{ item.path | default('') | quote }}
+      --restart={{ item.restart | default(false) | bool | lower }} --check=
       {% for check in [item.check | default([])] | flatten %} --check={{ check | trim | quote }}{% endfor %}
   loop: "{{ etcfs_services }}"
   register: etcfs_service_added

@@ -38,7 +38,7 @@
 
 # If the cluster already has the path, its files replace the local ones, even on the source host. Each flag has the same
 # value as in the list, even a switch, so that it cannot take the next flag as its value. The command module would
-# expand variables in the values despite their quotes.
+# expand variables in the values despite their quotes. The empty --check prevents a default one, which the list lacks.
 - name: Publish new paths from their source hosts
   vars:
     options: >-
@@ -48,7 +48,7 @@
       {% endfor %}
       {% endfor %}
   ansible.builtin.shell:
-    cmd: etcfs sync add --yes {{ item.path | quote }} {{ options }}
+    cmd: etcfs sync add --yes {{ item.path | quote }} --check= {{ options }}
   loop: "{{ etcfs_sync }}"
   when:
     - inventory_hostname == item.source | default(etcfs_first_member)
