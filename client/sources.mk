@@ -18,6 +18,7 @@ libclient_a_SOURCES = \
 	client/node/client.c client/node/client.h \
 	client/node/endpoint.c client/node/endpoint.h \
 	client/node/ids.c client/node/ids.h \
+	client/node/kept.c client/node/kept.h \
 	client/node/locate.c client/node/locate.h \
 	client/node/login.c client/node/login.h \
 	client/node/setup_node.c client/node/setup_node.h \

@@ -88,7 +88,9 @@ enum cli_exit tree_content(const struct invocation *invocation, ProtobufCBinaryD
 	    .revision = revision,
 	};
 	const Etcfs__Control__GetResponse *response;
-	enum cli_exit status = client_ask(invocation, "get", &request.base, arena, &response);
+	struct invocation asking = *invocation;
+	asking.local |= revision != 0;
+	enum cli_exit status = client_ask(&asking, "get", &request.base, arena, &response);
 	if (status == EXIT_OK)
 		*ret_content = proto_bytes(response->record->value);
 	return status;

@@ -25,7 +25,8 @@ enum cli_exit tree_list_some(const struct invocation *invocation, const struct t
                              struct arena *arena, struct tree_listing *ret_listing) MUST_USE;
 /* NULL: the listing has no such key. */
 const Etcfs__Control__TreeEntry *tree_find(const struct tree_listing *listing, struct bytes key);
-/* Reads the content of a file into the arena. */
+/* Reads the content of a file into the arena. The revision is 0, or one that the node has named in an earlier answer.
+ * It already has that one, so it does not ask the leader again. */
 enum cli_exit tree_content(const struct invocation *invocation, ProtobufCBinaryData key, int64_t revision,
                            struct arena *arena, struct bytes *ret_content) MUST_USE;
 /* Says on standard error that a client's compaction has removed the old content of this file. */

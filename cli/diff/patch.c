@@ -52,7 +52,9 @@ static enum err patch_find_entry(const struct patch *patch, ProtobufCBinaryData 
 	                                             .until = key,
 	                                             .when = arena_format(arena, "%" PRId64, revision)};
 	const Etcfs__Control__TreeResponse *page;
-	enum err err = client_try(patch->invocation, "tree", &request.base, arena, &page);
+	struct invocation asking = *patch->invocation;
+	asking.local = true; /* The revision is from this node's log, as in tree_content(). */
+	enum err err = client_try(&asking, "tree", &request.base, arena, &page);
 	if (err != ERR_OK)
 		return err;
 	*ret_entry = NULL;

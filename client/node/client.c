@@ -20,6 +20,7 @@
 #include "base/release.h"
 #include "client/node/endpoint.h"
 #include "client/node/ids.h"
+#include "client/node/kept.h"
 #include "client/terminal/terminal.h"
 
 enum {
@@ -256,8 +257,8 @@ static enum cli_exit client_log_in(struct client *client, const struct invocatio
 
 enum client_wait { CLIENT_WAITS_NOT, CLIENT_WAITS_BRIEFLY, CLIENT_WAITS_FOR_EVER };
 
-static enum cli_exit client_begin(const struct invocation *invocation, enum client_wait wait, struct arena *arena,
-                                  struct client *ret_client)
+static enum cli_exit client_begin(const struct invocation *invocation, enum client_wait wait, bool only_reads,
+                                  struct arena *arena, struct client *ret_client)
 {
 	static bool has_connected;
 	struct client client = {.stream.fd = -1, .token = "", .patient = wait == CLIENT_WAITS_FOR_EVER, .arena = arena};
@@ -274,7 +275,8 @@ static enum cli_exit client_begin(const struct invocation *invocation, enum clie
 	bool is_unknown = client.remote.endpoint != NULL && !has_connected;
 	if (wait != CLIENT_WAITS_NOT)
 		client.until_ms = clock_steady_ms() + (is_unknown ? CLIENT_REMOTE_MS : CLIENT_IMPATIENT_MS);
-	status = client_connect(&client);
+	if (!only_reads || client.remote.endpoint == NULL || !kept_take(invocation, &client.stream))
+		status = client_connect(&client);
 	has_connected |= status == EXIT_OK;
 	if (status == EXIT_OK && client.remote.endpoint != NULL)
 		status = client_log_in(&client, invocation, wait != CLIENT_WAITS_NOT ? CLIENT_REPEATS_MAX : 0);
@@ -291,19 +293,19 @@ static enum cli_exit client_begin(const struct invocation *invocation, enum clie
 
 enum cli_exit client_open(const struct invocation *invocation, struct arena *arena, struct client *ret_client)
 {
-	return client_begin(invocation, CLIENT_WAITS_BRIEFLY, arena, ret_client);
+	return client_begin(invocation, CLIENT_WAITS_BRIEFLY, false, arena, ret_client);
 }
 
 enum cli_exit client_open_patiently(const struct invocation *invocation, struct arena *arena, struct client *ret_client)
 {
-	return client_begin(invocation, CLIENT_WAITS_FOR_EVER, arena, ret_client);
+	return client_begin(invocation, CLIENT_WAITS_FOR_EVER, false, arena, ret_client);
 }
 
 enum cli_exit client_open_at_once(const struct invocation *invocation, struct arena *arena, struct client *ret_client,
                                   struct problem *ret_problem)
 {
 	const struct invocation quiet = client_quiet(invocation, ret_problem);
-	return client_begin(&quiet, CLIENT_WAITS_NOT, arena, ret_client);
+	return client_begin(&quiet, CLIENT_WAITS_NOT, false, arena, ret_client);
 }
 
 void client_close(struct client *client)
@@ -316,20 +318,20 @@ void client_close(struct client *client)
 
 /* ---- sending ---- */
 
-static bool client_calls_one_of(const struct client *client, const char *const *methods)
+static bool method_is_one_of(const char *method, const char *const *methods)
 {
-	while (*methods != NULL && strcmp(*methods, client->method->name) != 0)
+	while (*methods != NULL && strcmp(*methods, method) != 0)
 		methods++;
 	return *methods != NULL;
 }
 
 /* These have one answer, and change nothing in the store. */
-static bool client_only_reads(const struct client *client)
+static bool method_only_reads(const char *method)
 {
 	static const char *const methods[] = {"status",    "members",  "get",    "list",   "log",
 	                                      "locks",     "leases",   "tree",   "export", "rollout",
 	                                      "observers", "profiles", "owners", NULL};
-	return client_calls_one_of(client, methods);
+	return method_is_one_of(method, methods);
 }
 
 static enum cli_exit client_lost(struct client *client)
@@ -452,7 +454,7 @@ bool client_hears(struct client *client, uint64_t wait_ms)
 static bool client_is_refused_by_state(const struct client *client)
 {
 	static const char *const methods[] = {"member_change", "leader_move", "lease_revoke", NULL};
-	return client_calls_one_of(client, methods);
+	return method_is_one_of(client->method->name, methods);
 }
 
 static enum cli_exit client_exit_of(const struct client *client, enum err err)
@@ -465,7 +467,7 @@ static enum cli_exit client_exit_of(const struct client *client, enum err err)
 static const char *client_quorum_hint(const struct client *client)
 {
 	static const char *const methods[] = {"member_change", NULL};
-	if (client_calls_one_of(client, methods))
+	if (method_is_one_of(client->method->name, methods))
 		return "; if the missing voters are gone for good, run 'etcfs recover'";
 	return client->takes_local ? ", or use --local to read this node's copy" : "";
 }
@@ -587,10 +589,12 @@ static enum cli_exit client_call(struct client *client, const struct invocation 
 	enum cli_exit status = client_translate(client, patience_ms, &request);
 	if (status == EXIT_OK)
 		status = client_send(client, method, invocation->local, request);
-	client->changes = !client_only_reads(client);
+	client->changes = !method_only_reads(method);
 	client->repeats = client->changes ? 0 : CLIENT_REPEATS_MAX;
 	if (status == EXIT_OK)
 		status = client_receive(client, patience_ms, client->arena, ret_response);
+	if (status == EXIT_OK && !client->changes && client->remote.endpoint != NULL)
+		kept_put(invocation, &client->stream);
 	client_close(client);
 	return status;
 }
@@ -599,7 +603,8 @@ enum cli_exit client_ask(const struct invocation *invocation, const char *method
                          struct arena *arena, void *ret_response)
 {
 	struct client client;
-	enum cli_exit status = client_open(invocation, arena, &client);
+	enum cli_exit status =
+	    client_begin(invocation, CLIENT_WAITS_BRIEFLY, method_only_reads(method), arena, &client);
 	return status == EXIT_OK ? client_call(&client, invocation, method, request, ret_response) : status;
 }
 
@@ -608,7 +613,7 @@ enum err client_try(const struct invocation *invocation, const char *method, con
 {
 	struct client client;
 	enum err refusal = ERR_UNREACHABLE;
-	if (client_open(invocation, arena, &client) != EXIT_OK)
+	if (client_begin(invocation, CLIENT_WAITS_BRIEFLY, method_only_reads(method), arena, &client) != EXIT_OK)
 		return refusal;
 	client.refusal = &refusal;
 	return client_call(&client, invocation, method, request, ret_response) == EXIT_OK ? ERR_OK : refusal;

@@ -67,8 +67,8 @@ enum cli_exit client_receive(struct client *client, int patience_ms, struct aren
  * does not wait. */
 bool client_hears(struct client *client, uint64_t wait_ms) MUST_USE;
 
-/* Opens a connection, makes one call, and closes the connection. If the daemon ends without an answer, the next one
- * gets a read again, but never a change. */
+/* Makes one call, on a connection of its own unless it is a remote read (client/node/kept.h). If the daemon ends
+ * without an answer, the next one gets a read again, but never a change. */
 enum cli_exit client_ask(const struct invocation *invocation, const char *method, const ProtobufCMessage *request,
                          struct arena *arena, void *ret_response) MUST_USE;
 /* The same, but returns the daemon's error, and does not print it. ERR_UNREACHABLE: there was no answer. */

@@ -41,8 +41,12 @@ static void past_directory_of_today(const struct past *past, struct object *obje
 static enum err past_read_directory(const struct past *past, struct object *object, struct arena *arena)
 {
 	struct kv_record first = {0};
-	enum err err = past_first(past, kv_prefix(object->key, arena), arena, &first);
 	object->is_root = bytes_equal(object->key, past->root_key);
+	/* The root always exists, so only its marker matters. A search for its first key would pass over all keys that
+	 * were added or deleted since, and every path begins here. */
+	struct kv_range range =
+	    object->is_root ? (struct kv_range){.start = object->key} : kv_prefix(object->key, arena);
+	enum err err = past_first(past, range, arena, &first);
 	object->directory = (struct kv_directory){.changed_time_ns = past->time_ns};
 	if (err == ERR_NOT_FOUND && object->is_root)
 		return ERR_OK;

@@ -22,6 +22,7 @@
 #include "base/metadata.h"
 #include "base/path.h"
 #include "sync/machine/places.h"
+#include "sync/machine/machine.h"
 
 #define DISK_REFUSED ":refused"
 
@@ -29,7 +30,6 @@ enum {
 	DISK_DEPTH_MAX = 64,
 	DISK_NAME_BYTES_MAX = 2048,
 	DISK_OWNERS_MAX = 64,
-	DISK_FSYNCS_MAX = 256, /* for more files, syncing the whole filesystem is quicker */
 	/* A second change within one tick of the file's clock leaves its times as they are. */
 	DISK_TICK_MS = 20,
 	DISK_COARSE_TICK_MS = 2000, /* of a filesystem that has only seconds */
@@ -400,6 +400,11 @@ bool disk_sync(const char *path)
 	return disk_sync_by(path, fsync);
 }
 
+bool disk_sync_filesystem(const char *path)
+{
+	return disk_sync_by(path, syncfs);
+}
+
 /* Only errors of the disk count. Any other means that the path is a link, or has changed again since the listing. */
 static enum err disk_flush_by(const char *path, int (*call)(int fd), struct problem *problem)
 {
@@ -421,10 +426,11 @@ enum err disk_flush(const struct synced *synced, const struct names *names, stru
 	size_t count = 0;
 	FOR_EACH_NAME(name, names)
 		count += name->facts.has_changed[SIDE_LOCAL];
+	bool is_at_once = machine_flushes_at_once(count);
 	FOR_EACH_NAME(name, names) {
-		if (count > DISK_FSYNCS_MAX && (name->parent == NULL || name->saved.mounts > 1))
+		if (is_at_once && (name->parent == NULL || name->saved.mounts > 1))
 			TRY(disk_flush_by(name_path(name, synced->path, &arena), syncfs, ret_problem));
-		if (count <= DISK_FSYNCS_MAX && name->facts.has_changed[SIDE_LOCAL])
+		if (!is_at_once && name->facts.has_changed[SIDE_LOCAL])
 			TRY(disk_flush_file(name_path(name, synced->path, &arena), ret_problem));
 	}
 	return ERR_OK;

@@ -75,5 +75,6 @@ enum err disk_list(const struct disk_listing *listing, struct problem *ret_probl
 enum err disk_flush(const struct synced *synced, const struct names *names, struct problem *ret_problem) MUST_USE;
 /* The same for one file, and its name. */
 enum err disk_flush_file(const char *path, struct problem *ret_problem) MUST_USE;
-/* fsync(2) for a path. False: see errno. */
+/* fsync(2) and syncfs(2) for a path. False: see errno. */
 bool disk_sync(const char *path);
+bool disk_sync_filesystem(const char *path);

@@ -106,7 +106,7 @@ static enum err install_make_slot(const struct install *install, struct name *na
 		                  "cannot set its SELinux label (%s): check that restorecon works on this path, and "
 		                  "look for denials in the audit log",
 		                  strerror(errno));
-	if (!is_made || lstat(slot, &facts) != 0 || (!S_ISLNK(file->mode) && !disk_sync(slot)))
+	if (!is_made || lstat(slot, &facts) != 0 || (!install->is_bulk && !S_ISLNK(file->mode) && !disk_sync(slot)))
 		return problem_set(problem, "cannot write the new version of the file: %s", strerror(errno));
 	name->saved.staged.inode = facts.st_ino;
 	return ERR_OK;
@@ -158,8 +158,9 @@ enum err install_end_staging(const struct install *install, struct problem *ret_
 	AUTO_ARENA struct arena arena = {0};
 	const char *slots = install_slots(install, &arena);
 	TRY(location_confirm(install->synced, install->location, ret_problem));
-	if (disk_sync(slots) && (install->location->is_apart ? disk_sync(install->location->root)
-	                                                     : disk_sync(INSTALL_WORK) && disk_sync(SYNCED_DIRECTORY)))
+	bool is_flushed = install->is_bulk ? disk_sync_filesystem(slots) : disk_sync(slots);
+	if (is_flushed && (install->location->is_apart ? disk_sync(install->location->root)
+	                                               : disk_sync(INSTALL_WORK) && disk_sync(SYNCED_DIRECTORY)))
 		return ERR_OK;
 	return problem_set(ret_problem, "%s: %s", slots, strerror(errno));
 }

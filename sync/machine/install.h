@@ -25,6 +25,7 @@ struct install {
 	struct labeler *labeler;
 	const char *spares; /* as in sync/machine/spare.h */
 	bool merges;        /* a new file contains parts of the old one, so even a forced step replaces only that */
+	bool is_bulk;       /* there are so many slots that install_end_staging() flushes their whole filesystem */
 	const char *kept; /* set by install_finish(): where it has kept files, by their paths; NULL: it has kept none */
 };
 

@@ -132,3 +132,9 @@ const char *machine_find_disk_trouble(const struct synced *synced, struct arena 
 	const char *directory = synced_is_outside_etc(synced) ? machine_directory(synced, arena) : "/etc";
 	return machine_try_disk(STATE_DIRECTORY, arena) ?: machine_try_disk(directory, arena);
 }
+
+bool machine_flushes_at_once(size_t file_count)
+{
+	enum { FSYNCS_MAX = 256 };
+	return file_count > FSYNCS_MAX;
+}

@@ -19,6 +19,9 @@ bool machine_is_being_restored(const struct synced *synced);
 /* Gives the path's entry in the list a new mtime after a change, so that a restore by rsync does not skip it. */
 void machine_outdate_backups(const struct synced *synced);
 
+/* Whether it is quicker to flush the whole filesystem than this many files one by one. */
+bool machine_flushes_at_once(size_t file_count);
+
 /* How much of this directory's filesystem must be free before a write can be expected to succeed. */
 uint64_t machine_full_bytes(const char *directory);
 /* Whether a save to the path could fail for lack of space or inodes: that of an ordinary user, and even root's. */

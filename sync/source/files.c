@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "sync/machine/machine.h"
 #include "sync/policy/outcome.h"
 #include "sync/policy/tree.h"
 #include "sync/source/hosts.h"
@@ -103,16 +104,16 @@ static struct version files_expected(struct source *source, const struct name *n
 
 /* If the cluster wins conflicts, a file is replaced even if it changes again. Otherwise its owner could put a
  * revocation off forever. */
-static enum err files_stage_name(struct source *source, struct name *name, struct problem *problem)
+static enum err files_stage_name(struct source *source, const struct install *install, struct name *name,
+                                 struct problem *problem)
 {
 	AUTO_ARENA struct arena arena = {0};
-	const struct install install = files_install_of(source);
 	const struct decision *decision = &name->decision;
 	struct saved *saved = &name->saved;
 	struct bytes content = decision->partial.content;
 	if (!name_is_partial(name))
 		TRY(source_content(source, name, SIDE_CLUSTER, &arena, &content, problem));
-	enum err err = files_stage_one(source, &install, name, files_expected(source, name), content, problem);
+	enum err err = files_stage_one(source, install, name, files_expected(source, name), content, problem);
 	/* The new file cannot get its SELinux label, or its owner does not exist here. A changed version whose owner is
 	 * missing has already been held as `owner-missing`, so the second case arises only when an unchanged version is
 	 * put back, as after a restore. */
@@ -127,12 +128,13 @@ static enum err files_stage_name(struct source *source, struct name *name, struc
 
 static enum err files_stage(struct source *source, struct problem *problem)
 {
-	const struct install install = files_install_of(source);
+	struct install install = files_install_of(source);
 	size_t count = names_count(install.names, name_is_to_apply);
+	install.is_bulk = machine_flushes_at_once(count);
 	TRY(install_begin(&install, problem));
 	FOR_EACH_NAME(name, install.names)
 		if (name_is_to_apply(name))
-			TRY(files_stage_name(source, name, problem));
+			TRY(files_stage_name(source, &install, name, problem));
 	if (names_count(install.names, name_is_to_apply) != count)
 		tree_fit(install.names);
 	return install_end_staging(&install, problem);

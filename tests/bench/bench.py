@@ -27,6 +27,7 @@ import bench_history
 import bench_limits
 import bench_memory
 import bench_observers
+import bench_past
 import bench_pauses
 import bench_short
 import bench_stages
@@ -38,13 +39,13 @@ from lib.harness import BUILDDIR, sh
 
 ROUNDS = 5
 COMPARING = ("short", "writes", "reads", "cold", "memory", "floor", "programs", "age", "pauses", "history",
-             "full-cache")
+             "past", "full-cache")
 PAGE = {"writes": bench_files.writes, "events": bench_files.latency_of_events, "reads": bench_files.reads,
         "cold": bench_cold.cold, "readers": bench_files.beside_readers, "container": bench_files.in_a_container,
         "trees": bench_files.trees, "sync": bench_sync.sync, "api": bench_api.calls, "memory": bench_memory.memory,
         "observers": bench_observers.observers, "stages": bench_stages.stages, "history": bench_history.history,
         "floor": bench_limits.floor, "programs": bench_limits.tree_programs, "age": bench_limits.age,
-        "pauses": bench_pauses.pauses}
+        "pauses": bench_pauses.pauses, "past": bench_past.past}
 PARTS = {**PAGE, "short": bench_short.short_form, "clients": bench_api.all_clients, "compaction": bench_api.compaction,
          "million": bench_memory.million, "backup": bench_backup.bench_backups, "tls": bench_tls.tls,
          "directories": bench_directories.bench_directories, "large-files": bench_files.large_files,

@@ -24,6 +24,7 @@ EXTRA_DIST += \
 	tests/bench/bench_limits.py \
 	tests/bench/bench_memory.py \
 	tests/bench/bench_observers.py \
+	tests/bench/bench_past.py \
 	tests/bench/bench_pauses.py \
 	tests/bench/bench_quorum.py \
 	tests/bench/bench_short.py \

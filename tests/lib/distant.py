@@ -48,6 +48,25 @@ def _serve(listener, port, round_trip_ms):
         threading.Thread(target=_connect, args=(listener.accept()[0], port, round_trip_ms), daemon=True).start()
 
 
+def _start_proxy(port, target_port, round_trip_ms):
+    with socket.create_server((HOST, port)) as listener:
+        proxy = multiprocessing.get_context("fork").Process(
+            target=_serve, args=(listener, target_port, round_trip_ms), daemon=True)
+        proxy.start()
+    return proxy
+
+
+@contextlib.contextmanager
+def delaying(port, target_port, round_trip_ms):
+    """The same proxy for any other port."""
+    proxy = _start_proxy(port, target_port, multiprocessing.RawValue("d", round_trip_ms))
+    try:
+        yield
+    finally:
+        proxy.kill()
+        proxy.join()
+
+
 class DistantCluster(Cluster):
     def __init__(self, count, round_trip_ms, starts=True, **options):
         super().__init__(count, starts=False, **options)
@@ -70,11 +89,7 @@ class DistantCluster(Cluster):
     def _add_proxy(self, node):
         port = self.ports.take()
         node.options["listen_peer_urls"] = f"{node.scheme}://{HOST}:{port}"
-        with socket.create_server((HOST, node.peer_port)) as listener:
-            proxy = multiprocessing.get_context("fork").Process(
-                target=_serve, args=(listener, port, self.round_trip_ms), daemon=True)
-            proxy.start()
-        self.proxies.append(proxy)
+        self.proxies.append(_start_proxy(node.peer_port, port, self.round_trip_ms))
 
     def _clean(self):
         super()._clean()

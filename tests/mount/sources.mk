@@ -78,6 +78,7 @@ MOUNT_TESTS_ALONE = \
 MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/commands/test_bind_mounts.py \
 	tests/mount/commands/test_local_failures.py \
+	tests/mount/commands/test_many_files.py \
 	tests/mount/commands/test_new_options.py \
 	tests/mount/commands/test_own_mount.py \
 	tests/mount/commands/test_path_spellings.py \

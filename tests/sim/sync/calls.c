@@ -210,6 +210,13 @@ WRAP(int, fsync, int fd)
 	return 0;
 }
 
+WRAP(int, syncfs, int fd)
+{
+	process_effect();
+	inode_sync_volume(file_at(fd)->inode);
+	return 0;
+}
+
 WRAP(int, flock, int fd, int operation)
 {
 	struct open_file *file = file_at(fd);

@@ -117,6 +117,11 @@ void inode_sync(struct inode *inode)
 	volume_commit(inode->volume);
 }
 
+void inode_sync_volume(struct inode *inode)
+{
+	volume_flush(inode->volume);
+}
+
 void disk_write_back(struct disk *disk)
 {
 	for (size_t at = 0; at < VOLUMES; at++)

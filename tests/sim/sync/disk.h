@@ -79,6 +79,7 @@ void inode_close_writer(struct inode *inode);
 /* Call this before changing the mode, the owner or the mtime in the returned image. */
 struct image *inode_change(struct inode *inode);
 void inode_sync(struct inode *inode);
+void inode_sync_volume(struct inode *inode);
 const char *inode_text(const struct inode *inode); /* "" for NULL */
 bool inode_is_state(const struct inode *inode);    /* it is sync's state directory, or a file in it */
 

@@ -323,6 +323,12 @@ WRAP(uint32_t, template_facts_checksum, void)
 	return current->machine->host;
 }
 
+/* No story has hundreds of files, so some seeds treat every change as that large. */
+WRAP(bool, machine_flushes_at_once, size_t file_count)
+{
+	return world.flushes_at_once && file_count != 0;
+}
+
 /* It would run diff(1). */
 WRAP(enum cli_exit, lines_print_difference, void)
 {

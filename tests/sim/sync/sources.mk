@@ -3,7 +3,8 @@ SYNC_SIM_PRODUCT_CALLS = \
 	arena_format authors_find_starter \
 	channel_receive channel_send check_failed checks_run client_close client_open_at_once \
 	client_receive client_send clock_steady_ms clock_steady_ns clock_wall_ns lines_print_difference log_error \
-	log_info log_warn probe_ensure probe_read reload_run reserve_keep reserve_release reserve_room \
+	log_info log_warn machine_flushes_at_once \
+	probe_ensure probe_read reload_run reserve_keep reserve_release reserve_room \
 	secrets_find secrets_of_machine shell_run template_facts_checksum template_facts_read writers_new
 SYNC_SIM_LIBC_CALLS = \
 	__getcwd_chk __gethostname_chk __open64_2 __openat64_2 __poll_chk __pread64_chk __read_chk __readlink_chk \
@@ -12,7 +13,7 @@ SYNC_SIM_LIBC_CALLS = \
 	gethostname getpwnam getpwuid getxattr glob64 inotify_add_watch inotify_init1 isatty lchown lgetxattr link \
 	linkat listxattr lremovexattr lstat64 malloc_trim mkdir mkdirat mknod mknodat open64 openat64 opendir poll \
 	pread64 read readdir64 readlink readlinkat realpath removexattr rename renameat renameat2 setmntent stat64 \
-	statfs64 statvfs64 statx symlink symlinkat syscall umask unlink unlinkat utimensat write
+	statfs64 statvfs64 statx symlink symlinkat syncfs syscall umask unlink unlinkat utimensat write
 SYNC_SIM_LINK = $(AM_LDFLAGS) $(SYNC_SIM_PRODUCT_CALLS:%=-Wl,--wrap=%) $(SYNC_SIM_LIBC_CALLS:%=-Wl,--wrap=%)
 # The model of the machines and the cluster, which tests/sim/rollout/ uses too.
 SYNC_SIM_SOURCES = \

@@ -19,6 +19,7 @@ void world_begin(uint64_t seed)
 	random_init(&world.random, seed);
 	world.now_ns = world.changed_ns = 0;
 	world.digest = world.serial = 0;
+	world.flushes_at_once = seed % 5 == 1;
 	memset(machines, 0, machine_count * sizeof *machines);
 	processes_reset();
 	node_reset();

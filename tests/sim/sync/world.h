@@ -88,6 +88,7 @@ extern struct world {
 	struct outcome *outcome;
 	FILE *trace;    /* NULL: none */
 	bool lists_all; /* --full-rounds */
+	bool flushes_at_once;
 } world;
 
 /* Forgets the previous run, with its machines, processes and keys. */
