@@ -90,8 +90,8 @@ def push_and_import_take_a_key_away_from_a_users_lease(site):
         lease = _as_user(site, "etcdctl lease grant 600").split()[1]
         _take_names(site, f"for key in /app/ /app/main /motd /b/main; do etcdctl put --lease {lease} $key x; done")
         a.sh(f"{APP}; echo 1 >motd")
+        a.add_held("/etc/app /etc/motd")
         for path in ("/etc/app", "/etc/motd"):
-            a.sync(f"add {path}", status=None)
             a.sync(f"push --yes {path}")
         a.sh("etcfs import /etc/app --to /b")
         revision = revision_of(site[1])

@@ -53,7 +53,7 @@ def a_repeated_add_leaves_a_later_conflict_held(site):
     with site.machines(2) as (a, b):
         a.sh(f"{APP}; echo one >app/other; etcfs sync add /etc/app")
         b.sh("cp -a $ROOT/../m1/etc/app .; echo mine >app/other")
-        b.sync("add /etc/app", status=1)
+        b.add_held("/etc/app")
         a.sh("echo theirs >app/main; etcfs sync push /etc/app")
         b.sh("echo mine >app/main")
         expect(_changed(b, "sync add --yes /etc/app", 1) and b.text("app/other") == "one\n", "--yes answers add")
@@ -116,7 +116,7 @@ def a_setup_file_carries_a_list(site):
 def the_cluster_replaces_the_defaults_before_the_reload(site):
     with site.machines(2) as (a, b):
         a.sh(f"{APP}; mkdir ssh/keys; echo key >ssh/keys/bert; etcfs sync add /etc/ssh/keys; rm ssh/keys/bert;"
-             "etcfs sync push /etc/ssh/keys; touch $ROOT/go; etcfs sync add /etc/app "
+             "etcfs sync push -y /etc/ssh/keys; touch $ROOT/go; etcfs sync add /etc/app "
              "--reload 'until [ -e $ROOT/go ] || [ ! -d $ROOT ]; do sleep 0.05; done'")
         before = _revision(site)
         b.sh(f"{DEFAULTS}; mkdir ssh/keys; echo key | tee ssh/keys/bert ssh/keys/carl")
@@ -194,6 +194,8 @@ def a_sudo_rule_that_only_the_new_machine_has_is_held(site):
         return f"echo '{user} ALL=(ALL) ALL' | install -Dm 440 /dev/stdin sudoers.d/{user}"
 
     with site.machines(2) as (a, b):
+        for machine in (a, b):
+            machine.sh("echo '@includedir /etc/sudoers.d' >sudoers; mkdir sudoers.d")
         a.sh(f"{rule('anna')}; etcfs sync add --yes /etc/sudoers.d")
         before = _revision(site)
         b.sh(rule("cloud"))
@@ -201,7 +203,7 @@ def a_sudo_rule_that_only_the_new_machine_has_is_held(site):
         until(lambda: (b / "sudoers.d/anna").exists(), ARRIVAL_SECONDS, "the cluster's rule arrives")
         b.settle("/etc/sudoers.d").sync(NO_WAIT, status=1)
         expect((b / "sudoers.d/cloud").exists() and _revision(site) == before, "it is neither removed nor published")
-        b.sh("etcfs sync pull /etc/sudoers.d")
+        b.sh("etcfs sync pull --yes /etc/sudoers.d")
         b.sync(WAIT)
         expect(tree(b / "sudoers.d") == tree(a / "sudoers.d"), "pull removes it")
 
@@ -252,14 +254,14 @@ def an_image_without_its_state_publishes_nothing(site):
     with site.machines(2) as (a, b):
         for machine in (a, b):
             machine.sh(f"useradd -u 4000 anna; echo key | tee authorized_keys >motd; {add}")
-        a.sh("rm authorized_keys; etcfs sync push /etc/authorized_keys; etcfs del /motd")
+        a.sh("rm authorized_keys; etcfs sync push -y /etc/authorized_keys; etcfs del /motd")
         before = _revision(site)
         b.sh("useradd -u 4001 builder; rm -r /var/lib/etcfs-sync")
         b.serve().wait_held("/etc/authorized_keys", "differed")
         b.wait_held("/etc/motd", "does not exist in the cluster")
         b.settle("--users")
         expect(_revision(site) == before and any("builder" in name for name in b.holds()), "nothing was published")
-        b.sh("etcfs sync push --yes --users; etcfs sync push /etc/motd; etcfs sync pull --all")
+        b.sh("etcfs sync push --yes --users; etcfs sync push /etc/motd; etcfs sync pull -y --all")
         b.wait_same()
 
 

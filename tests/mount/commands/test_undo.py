@@ -236,7 +236,8 @@ def the_cost_follows_the_edit(team):
     small = count_calls()
     expect(calls <= small + 3, f"{calls} calls beside nine pages of other files, and {small} without them")
     team.edit(f"etcfs import --to $KEY {source}")
-    team.edit(f"etcfs apply --delete --to $KEY {team.top / 'a'}")
+    (team.folder / "one").mkdir()
+    team.edit(f"touch {team.folder / 'one'}/f; etcfs apply --yes --delete --to $KEY {team.folder / 'one'}")
     team.undo_newest("--json", team.key)
     expect(len(os.listdir(team.top)) == 9002, "9,000 files come back in an existing directory")
 
