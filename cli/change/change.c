@@ -74,11 +74,6 @@ enum cli_exit change_make(struct change *change)
 	}
 }
 
-bool change_asks_first(const struct invocation *invocation)
-{
-	return question_has_person(invocation);
-}
-
 enum cli_exit change_declined(void)
 {
 	return command_fail(EXIT_FAILED, "nothing was changed");

@@ -86,8 +86,6 @@ enum cli_exit change_make(struct change *change) MUST_USE;
 enum cli_exit change_send(struct change *change, const char *method, const ProtobufCMessage *request,
                           struct arena *arena, void *ret_response) MUST_USE;
 
-/* Whether somebody is there to confirm a change, and has not done so in advance. */
-bool change_asks_first(const struct invocation *invocation);
 /* Says that nothing was changed. */
 enum cli_exit change_declined(void);
 size_t change_count_removed(const struct change_result *result);

@@ -68,12 +68,12 @@ enum cli_exit change_check_destination(const struct invocation *invocation)
 	return command_fail(EXIT_USAGE, "--delete requires --to; to replace all files in the cluster, pass '--to /'");
 }
 
-enum cli_exit change_check_source(const struct invocation *invocation, uint64_t file_count)
+enum cli_exit change_check_source(const struct invocation *invocation, uint64_t entry_count)
 {
-	if (!invocation->remove || file_count != 0)
+	if (!invocation->remove || entry_count != 0)
 		return EXIT_OK;
 	return command_fail(EXIT_FAILED,
-	                    "nothing was changed, because %s contains no files to copy; to delete all files in %s, use "
+	                    "nothing was changed, because %s contains nothing to copy; to delete all files in %s, use "
 	                    "'etcfs del --recursive'",
 	                    invocation->arguments[0], invocation->to);
 }

@@ -15,7 +15,7 @@ void change_print_applied(const struct invocation *invocation, const Etcfs__Cont
  * `ending`, or NULL. */
 const char *change_question_of_copy(const struct change *change, uint64_t changes, uint64_t removals,
                                     const char *ending);
-/* A copy with --delete needs an explicit destination. It also needs a source with files, because an empty one is
- * usually a failed checkout, or a disk that is not mounted. */
+/* A copy with --delete needs an explicit destination. It also refuses an empty source, which is usually a failed
+ * checkout, or a disk that is not mounted. The count includes neither the top directory nor what is left out. */
 enum cli_exit change_check_destination(const struct invocation *invocation) MUST_USE;
-enum cli_exit change_check_source(const struct invocation *invocation, uint64_t file_count) MUST_USE;
+enum cli_exit change_check_source(const struct invocation *invocation, uint64_t entry_count) MUST_USE;

@@ -57,11 +57,11 @@ static enum cli_exit apply_directory_times(const struct invocation *invocation,
 	return request.n_files != 0 ? client_ask(invocation, "apply", &request.base, arena, &response) : EXIT_OK;
 }
 
-static uint64_t apply_count_files(const Etcfs__Control__ApplyRequest *request)
+static uint64_t apply_count_entries(const Etcfs__Control__ApplyRequest *request)
 {
 	uint64_t count = 0;
 	for (size_t at = 0; at < request->n_files; at++)
-		count += !request->files[at]->leave && !S_ISDIR(request->files[at]->mode);
+		count += !request->files[at]->leave && (at != 0 || !S_ISDIR(request->files[at]->mode));
 	return count;
 }
 
@@ -78,7 +78,7 @@ static enum cli_exit command_apply(const struct invocation *invocation, struct a
 	TRY_EXIT(message_check(invocation));
 	TRY_EXIT(change_check_destination(invocation));
 	TRY_EXIT(local_read_without(invocation, arena, &request, &local));
-	TRY_EXIT(change_check_source(invocation, apply_count_files(&request)));
+	TRY_EXIT(change_check_source(invocation, apply_count_entries(&request)));
 	if (invocation->keep_modes)
 		TRY_EXIT(apply_keep_modes(invocation, &request, arena));
 	struct change change = change_of_apply(invocation, &request, arena);
@@ -117,7 +117,7 @@ const struct command cmd_apply = {
             "extended attributes, hard links, special files.\n"
             "\n"
             "It asks first if files would be deleted or --to is missing; in a script, pass --yes. --delete\n"
-            "requires --to, and refuses a DIR without files. See COPYING TREES in etcfs(1).\n"
+            "requires --to, and refuses an empty DIR. See COPYING TREES in etcfs(1).\n"
             "\n"
             "Examples\n"
             "  etcfs apply --to /nginx ./nginx\n"

@@ -280,7 +280,8 @@ static void edit_skip_backups(const struct edit *edit, Etcfs__Control__ApplyRequ
 		struct bytes name = proto_bytes(file->name);
 		const char *key = arena_format(edit->arena, "%s/%s", arena_dup_string(edit->arena, edit->path),
 		                               arena_dup_string(edit->arena, name));
-		if (!S_ISDIR(file->mode) && temporary_name_is(strrchr(key, '/') + 1, TEMPORARY_OF_EDIT) &&
+		const char *leaf = strrchr(key, '/') + 1;
+		if (temporary_name_is(leaf, TEMPORARY_OF_EDIT) && temporary_name_is(leaf, TEMPORARY_UNREAD) &&
 		    tree_find(&edit->listing, bytes_of_string(key)) == NULL)
 			command_note("%s was not saved, because it is an editor's backup", edit_show(edit, name));
 		else

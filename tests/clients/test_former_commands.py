@@ -8,14 +8,16 @@ the current etcfs with the previous daemon.
 Each pair runs the same commands on a new node. A field that both versions know must have the same value.
 """
 
+import contextlib
 import json
+import os
 import subprocess
 import tempfile
 from pathlib import Path
 
 from lib import former
 from lib.cluster import Cluster
-from lib.harness import BUILDDIR, expect, scaled
+from lib.harness import BUILDDIR, expect, load, save, scaled, sh, until
 from lib.runner import run
 
 # (words, standard input). {lease} is the last granted lease.
@@ -106,11 +108,18 @@ class Versions:
     def __exit__(self, *_):
         self._folder.cleanup()
 
-    def session(self, commands, daemon):
+    @contextlib.contextmanager
+    def node(self, daemon):
         with Cluster(1, starts=False) as self._cluster:
-            self._cluster[1].program = daemon / "etcfsd"
+            node = self._cluster[1]
+            node.program = daemon / "etcfsd"
             self._cluster.start()
-            return Session(commands, self._cluster[1], self._folder.name)
+            until(lambda: not node.status()["trouble"], 30, "the node has finished its start")
+            yield node
+
+    def session(self, commands, daemon):
+        with self.node(daemon) as node:
+            return Session(commands, node, self._folder.name)
 
     def kill_all(self):
         self._cluster.kill_all()
@@ -124,6 +133,22 @@ def the_command_line_works_with_a_former_daemon(versions):
     versions.session(versions.former, versions.former).expect_like(versions.session(BUILDDIR, versions.former))
 
 
+def a_copy_widens_no_access_if_either_side_is_new(versions):
+    for commands, daemon in (versions.former, BUILDDIR), (BUILDDIR, versions.former):
+        with versions.node(daemon) as node:
+            etcfs = f"{commands}/etcfs --data-dir {node.data}"
+            apply = f"{etcfs} apply --to /app {node.folder}/checkout"
+            sh("umask 0; mkdir -p checkout/sub; echo new | tee checkout/key checkout/sub/file", cwd=node.folder)
+            sh(f"mkdir app; install -m 600 /dev/null app/key; {apply}", cwd=node.mount)
+            modes = [os.stat(node / "app" / name).st_mode & 0o777 for name in ("key", "sub", "sub/file")]
+            expect(modes == [0o600, 0o755, 0o644] and load(node / "app/key") == "new\n", f"{etcfs}: {modes}")
+            save(node.folder / "checkout/sub/secret", "new")
+            sh(f"setfacl -d -m o::- app/sub; {apply}; umask 077; {etcfs} put /app/put x", cwd=node.mount, status=None)
+            public = sh("find app/sub/secret app/put -perm -o+r 2>/dev/null", cwd=node.mount, status=None).split()
+            expect(public == (["app/put"] if commands == versions.former else []), f"{etcfs}: {public}")
+
+
 if __name__ == "__main__":
     run(Versions(), a_former_command_line_works_with_the_daemon, the_command_line_works_with_a_former_daemon,
-        needs=["git", "autoreconf"], prepare=former.programs)
+        a_copy_widens_no_access_if_either_side_is_new, needs=["git", "autoreconf", "setfacl"],
+        prepare=former.programs)

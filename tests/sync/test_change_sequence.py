@@ -242,7 +242,7 @@ def a_question_that_nobody_can_answer_changes_nothing(site):
 def deleting_needs_a_destination_and_a_source(site):
     with site.machines(1) as (machine,):
         trial = _Trial(machine, COMMANDS["apply"], ":", ":")
-        machine.sh("cd $ROOT; mkdir -p empty/sub empty/.git; touch empty/.git/config")
+        machine.sh("cd $ROOT; mkdir -p empty/.git; touch empty/.git/config")
         for name in "apply", "import":
             for words, status, advice in (("--delete --yes new", 2, "--to /"), ("new", 1, "--yes"),
                                           ("--delete --yes --to /app empty", 1, "etcfs del")):

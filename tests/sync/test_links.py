@@ -39,7 +39,7 @@ def a_directory_in_the_view_gives_no_mode_to_a_link_of_its_name(site):
         twin, = (path.name for path in (site[1] / "app").iterdir() if path.name != "k")
         (a.root / "new" / twin).symlink_to("/etc/private/tools/check")
         before = tree(a / "private")
-        a.sh("etcfs apply --to /app --check true $ROOT/new", status=1)
+        a.sh("etcfs apply --to /app --check : $ROOT/new", status=1)
         expect(tree(a / "private") == before, "root's file has its mode")
 
 

@@ -315,7 +315,7 @@ def the_mark_survives_every_way_of_saving(site):
                 (True, "sed -i '$aLINE' conf"),
                 (True, r"""perl -e 'rename "conf", "conf~"; open NEW, ">conf"; print NEW `cat conf~`, "LINE\n"'; """
                        "rm conf~"),
-                (True, "etcfs together --check true . sed -i '$aLINE' conf"),
+                (True, "etcfs together --check : . sed -i '$aLINE' conf"),
                 (True, f"(cat conf; echo LINE) >$ROOT/new; etcfs put {KEY} <$ROOT/new"),
                 (True, "cp -r . $ROOT/copy; echo LINE >>$ROOT/copy/conf; etcfs apply --yes $ROOT/copy --to /app"),
                 (True, "etcfs export /app $ROOT/out; echo LINE >>$ROOT/out/conf; rm conf; "

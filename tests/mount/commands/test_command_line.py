@@ -202,7 +202,7 @@ def each_command_prints_valid_json(cluster):
         fcntl.flock(locked, fcntl.LOCK_EX)
         parsed("locks")
     follower = cluster.followers()[0].name
-    for words in (f"restore --at {then} /json", "compact --dry-run", f"member demote {follower}",
+    for words in (f"restore -y --at {then} /json", "compact --dry-run", f"member demote {follower}",
                   f"member promote {follower}", f"member add n4 {url}", f"member update n4 {url}", "member remove n4",
                   "leader move"):
         parsed(words)

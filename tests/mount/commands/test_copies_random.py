@@ -70,8 +70,8 @@ class Trees:
     def __init__(self, node, seed):
         self.node, self.chance, self.key = node, random.Random(seed), f"/commands{seed}"
         self.mounted, self.commanded, self.local = node / f"mount{seed}", node / self.key[1:], node.folder / "local"
-        self.mounted.mkdir()
-        self.commanded.mkdir()
+        for top in self.mounted, self.commanded:
+            (top / "n0").mkdir(parents=True)
         self.count, self.log = 0, []
 
     def _etcfs(self, words, before=""):
@@ -107,11 +107,8 @@ class Trees:
         script = f"umask 022; {self._script()}"
         sh(script, cwd=self.mounted)
         self.log.append(script)
-        if any(self.mounted.joinpath(name).is_file() for name in _names(self.mounted)):
-            command = self.chance.choice(["import", "apply --archive"])
-            self._etcfs(f"{command} --yes --delete --to {self.key} {self.mounted}")
-        else:
-            sh(script, cwd=self.commanded)
+        command = self.chance.choice(["import", "apply --archive"])
+        self._etcfs(f"{command} --yes --delete --to {self.key} {self.mounted}")
 
     def write(self):
         """A shell's file differs only in that it may be writable for the group and others."""

@@ -110,9 +110,10 @@ def _check_small_changes(n1, folder, command):
 
     before, apart = now(n1), "d00/f2 d16/f16480"
     append("near", "d00/f2 d00/f3")
-    said = sh(f"{command} --check 'echo unchecked | tee {folder}/d00/f2 {folder}/d00/f4'")
+    said = sh(f"{command} --check 'echo unchecked | tee {folder}/d00/f2 {folder}/d00/f4; chmod 777 {folder}/d01'")
+    expect(not os.stat(n1 / "second/d01").st_mode & 0o002, "a directory does not get an unchecked mode with its time")
     expect(load(n1 / "second/d00/f2") == "2near\n" and load(n1 / "second/d00/f4") == "4", "it saves what was checked")
-    sh(f"cp -a {n1 / 'second/d00'}/f[24] d00", cwd=folder)
+    sh(f"cp -a {n1 / 'second/d00'}/f[24] d00; chmod 755 d01", cwd=folder)
     expect(now(n1) == before + 1 and "several revisions" not in said, f"one request is one revision:\n{said}")
     append("apart", apart)
     has_both = f'cd "{n1 / "second"}" && test $(grep -l apart {apart} | wc -l) = 2'

@@ -36,7 +36,11 @@ def apply(trial, app):
     app.last_edit = ()  # Like rsync, the command copies only the result.
     command = trial.chance.choice([["apply"], ["apply", "--archive"], ["import"]])
     app.changes[-1] += f" ({' '.join(command)})"
-    trial.site.writer.etcfs(*command, "--delete", "--yes", "--to", app.key, app.reference)
+    if os.listdir(app.reference):
+        trial.site.writer.etcfs(*command, "--delete", "--yes", "--to", app.key, app.reference)
+    else:  # --delete refuses an empty source.
+        top = f"{trial.site.writer.mount}{app.key}"
+        trial.site.writer.etcfs("together", top, "find", top, "-mindepth", "1", "-delete")
 
 
 def together(trial, app):

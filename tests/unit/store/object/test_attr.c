@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "store/object/acl.h"
 #include "store/object/attr.h"
 
 #include "base/random.h"
@@ -142,6 +143,39 @@ static void times_before_1970_keep_their_nanoseconds(void **state)
 	assert_int_equal(status.st_blocks, 2);
 }
 
+static uint32_t copied(uint32_t type, uint32_t now, uint32_t source)
+{
+	return attr_mode_of_copy(&(struct attr){.mode = type | now}, type | source) & ALLPERMS;
+}
+
+static void a_copy_gives_no_reader_writer_or_privilege(void **state)
+{
+	assert_int_equal(attr_mode_of_copy(NULL, S_IFDIR | 0777), S_IFDIR | 0755);
+	assert_int_equal(attr_mode_of_copy(NULL, S_IFLNK | 0777), S_IFLNK | 0777);
+	assert_int_equal(copied(S_IFREG, 0640, 0777), 0750);
+	assert_int_equal(copied(S_IFREG, 0755, 0644), 0644);
+	assert_int_equal(copied(S_IFREG, 0440, 0644), 0440);
+	assert_int_equal(copied(S_IFREG, 0755, 06755), 0755);
+	assert_int_equal(copied(S_IFREG, 04755, 0755), 0755);
+	assert_int_equal(copied(S_IFDIR, 0744, 0777), 0744);
+	assert_int_equal(copied(S_IFDIR, 03777, 0777), 03777);
+	for (uint32_t mode = 0; mode <= ALLPERMS; mode++) /* --keep-modes relies on this. */
+		assert_int_equal(copied(S_IFREG, mode, mode), mode);
+}
+
+static void a_copy_does_not_open_an_acl(void **state)
+{
+	AUTO_ARENA struct arena arena = {0};
+	/* user::rw-, user:7:---, group::r--, mask::r--, other::r-- */
+	const struct bytes acl = B("\2\0\0\0\1\0\6\0\0\0\0\0\2\0\0\0\7\0\0\0\4\0\4\0\0\0\0\0"
+	                           "\20\0\4\0\0\0\0\0\40\0\4\0\0\0\0\0");
+	struct attr attr = {.mode = S_IFREG};
+	assert_int_equal(acl_set_access(&attr, acl, &arena), ERR_OK);
+	assert_int_equal(attr_mode_of_copy(&attr, S_IFREG | 0604), S_IFREG | 0600);
+	attr.mode |= 0666; /* as an older release has left it */
+	assert_int_equal(attr_mode_of_copy(&attr, S_IFREG | 0666), S_IFREG | 0644);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -153,6 +187,8 @@ int main(void)
 	    cmocka_unit_test(a_put_by_an_etcd_client_shows_as_the_time_of_change),
 	    cmocka_unit_test(a_directory_shows_a_later_change_of_its_membership_and_keeps_set_times),
 	    cmocka_unit_test(times_before_1970_keep_their_nanoseconds),
+	    cmocka_unit_test(a_copy_gives_no_reader_writer_or_privilege),
+	    cmocka_unit_test(a_copy_does_not_open_an_acl),
 	};
 	return UNIT_RUN(tests);
 }
