@@ -106,6 +106,7 @@ libcli_a_SOURCES = \
 	cli/rollout/staged.c cli/rollout/staged.h \
 	cli/rollout/tally.c cli/rollout/tally.h \
 	cli/rollout/verdict.c cli/rollout/verdict.h \
+	cli/service/exec.c cli/service/exec.h \
 	cli/service/followed.c cli/service/followed.h \
 	cli/service/reload.c cli/service/reload.h \
 	cli/service/reload_changes.c cli/service/reload_changes.h \

@@ -7,12 +7,14 @@ libclient_a_SOURCES = \
 	client/local/preview.c client/local/preview.h \
 	client/local/secrets.c client/local/secrets.h \
 	client/local/sudoers.c client/local/sudoers.h \
+	client/local/suspect.c client/local/suspect.h \
 	client/local/synced.c client/local/synced.h \
 	client/local/template.c client/local/template.h \
 	client/local/template_facts.c client/local/template_facts.h \
 	client/local/template_merge.c \
 	client/local/template_mistake.c \
 	client/local/template_private.h \
+	client/local/unit_name.h \
 	client/local/walk.c client/local/walk.h \
 	client/local/writer_file.c client/local/writer_file.h \
 	client/node/client.c client/node/client.h \
@@ -24,10 +26,13 @@ libclient_a_SOURCES = \
 	client/node/setup_node.c client/node/setup_node.h \
 	client/reload/capture.c client/reload/capture.h \
 	client/reload/checks.c client/reload/checks.h \
+	client/reload/job.c client/reload/job.h \
+	client/reload/passed.c client/reload/passed.h \
+	client/reload/policy.c client/reload/policy.h \
 	client/reload/reload.c client/reload/reload.h \
 	client/reload/run.c client/reload/run.h \
 	client/reload/services.c client/reload/services.h \
-	client/reload/suspect.c client/reload/suspect.h \
+	client/reload/unit.c client/reload/unit.h \
 	client/terminal/invocation.c client/terminal/invocation.h \
 	client/terminal/question.c client/terminal/question.h \
 	client/terminal/signals.c client/terminal/signals.h \
@@ -35,10 +40,8 @@ libclient_a_SOURCES = \
 	client/terminal/terminal.c client/terminal/terminal.h
 CLIENT_LIBS = libclient.a $(BACKUP_LIBS) libobject.a $(TLS_LIBS) $(CONTROL_LIBS) $(HTTP_PARSER_LIBS)
 
-# The script as a C string, without its comments.
-BUILT_SOURCES += client/reload/reload_unit.inc
-CLEANFILES += client/reload/reload_unit.inc
-EXTRA_DIST += client/reload/reload_unit.sh
-client/reload/reload.$(OBJEXT): client/reload/reload_unit.inc
-client/reload/reload_unit.inc: client/reload/reload_unit.sh
-	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(SED) -e '/^#/d' -e 's/[\\"]/\\&/g' -e 's/.*/"&\\n"/' $< >$@
+CLIENT_GENERATED = client/reload/passed.pb-c.c client/reload/passed.pb-c.h
+nodist_libclient_a_SOURCES = $(CLIENT_GENERATED)
+BUILT_SOURCES += $(CLIENT_GENERATED)
+EXTRA_DIST += client/reload/passed.proto
+client/reload/passed.$(OBJEXT): client/reload/passed.pb-c.h

@@ -212,7 +212,7 @@ static enum cli_exit restore_undo(struct session *session, const struct synced *
 	show_add(session);
 	enum cli_exit shown = invocation->json ? EXIT_OK : show_summary(session);
 	(void)shown; /* holds of other files are no failure of this command */
-	return state->reload_is_due && round_trouble(&session->round).code != CAUSE_NONE
+	return state_awaits_reload(state) && round_trouble(&session->round).code != CAUSE_NONE
 	           ? command_fail(EXIT_FAILED, "%s: %s", synced->path, state->trouble.text)
 	           : EXIT_OK;
 }

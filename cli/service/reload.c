@@ -10,46 +10,43 @@
  * After a lost connection, the command runs if the files differ from those before its last run, if it had failed, or if
  * the mount is a new one: a service may have failed while there was none.
  *
- * The watcher of `etcfs service add` follows further rules, which are those of sync: a failed run is repeated until it
- * succeeds, the reload has a time limit, and a failed unit is started even if the check fails.
+ * A unit follows the rules of sync (client/reload/policy.h), whether `etcfs service add` or --reload has named it: it
+ * is awaited while it starts, a failed run is repeated until it succeeds, and a failed unit is started even if the
+ * check fails, provided that the files have passed it before. A command runs again only after the next change.
  */
 #include "cli/service/reload.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/memory.h"
 #include "base/proto.h"
 #include "base/quantity.h"
 #include "base/random.h"
-#include "cli/common/descendants.h"
 #include "cli/common/stale_reads.h"
+#include "cli/service/exec.h"
 #include "cli/service/followed.h"
 #include "cli/service/reload_changes.h"
 #include "cli/service/reload_report.h"
 #include "cli/service/rewrites.h"
-#include "cli/service/tee.h"
+#include "client/local/synced.h"
 #include "client/node/client.h"
-#include "client/reload/reload.h"
-#include "client/terminal/signals.h"
+#include "client/reload/job.h"
+#include "client/reload/passed.h"
+#include "client/reload/services.h"
 #include "client/terminal/table.h"
-#include "client/terminal/terminal.h"
 
 enum {
 	RELOAD_SETTLE_MS = 500,      /* editors and deployments change several files */
 	RELOAD_SETTLE_MAX_MS = 5000, /* for files that do not stop changing */
-	RELOAD_AGAIN_MS = 1000,      /* between two questions whether the node serves */
+	RELOAD_AGAIN_MS = 1000, /* between two questions whether the node serves, or whether systemd has finished */
 	RELOAD_RECONNECT_MS = 20,
 	RELOAD_CHECK_AGAIN_MS = 30000, /* after a failed check, whose cause may be outside the mount */
-	RELOAD_RETRY_MS = 4000,        /* for a service, after its first failed run; it doubles up to the time above */
+	RELOAD_RETRY_MS = 4000,        /* for a unit, after its first failed run; it doubles up to the time above */
 	RELOAD_RECHECKS_MAX = 3,       /* in a row, for files that change during each check */
 	RELOAD_OLD_MOUNT_MS = 2000,    /* between two checks whether a unit with an old mount was restarted */
 };
@@ -57,54 +54,112 @@ enum {
 #define RELOAD_NEEDS_RESTART "the service needs a restart, because it still has an old mount; see 'etcfs status' there"
 #define RELOAD_KEEPS_CHANGING "the files changed during each check, so the reload was skipped; it will be repeated"
 
+/* Where the last run has left the service. A run can lead from each state to any other but the first. Without a run,
+ * systemd's job leads from PENDING or STUCK to any of the last four. */
+enum watcher_state {
+	WATCHER_NEW, /* There was no run yet. */
+	WATCHER_CHECK_FAILED,
+	WATCHER_PENDING, /* systemd is still working on the job. */
+	WATCHER_STUCK,   /* The same, but it is overdue. */
+	WATCHER_RELOAD_FAILED,
+	WATCHER_DONE,
+};
+
+/* When the next reading of the files leads to a run. Each includes the earlier ones, so it only rises until then. */
+enum watcher_due {
+	DUE_NEVER,         /* No reading is planned. */
+	DUE_IF_IT_MATTERS, /* See reload_changes.h. */
+	DUE_IF_DIFFERENT,  /* The watch has begun anew, so it may have missed changes. */
+	DUE_IF_REMOUNTED,  /* The connection was lost. It also runs if its last run has failed. */
+	DUE_ALWAYS,
+};
+
+/* Why the service may be unwell, whatever its last run says. */
+enum watcher_trouble { TROUBLE_NONE, TROUBLE_LOOP, TROUBLE_REWRITES, TROUBLE_OLD_MOUNT };
+
 struct reload {
 	const struct invocation *invocation;
-	const char *command;
+	struct bytes path;
 	const char *const *checks;    /* ends with NULL */
+	const char *command;          /* if there is no unit */
+	struct reload_target target;  /* Its unit is NULL for a command. */
 	struct local_service service; /* Its name is NULL unless `etcfs service add` has set this watcher up. */
-	struct reload_changes changes;
-	struct service_reload service_reload;
-	struct rewrites rewrites; /* only for a service */
-	char *node;               /* the name of this machine's node; NULL at first */
-	uint64_t retry_ms;        /* the pause after the latest run, if it has failed */
-	struct problem trouble;   /* why a service is not well although its last run has succeeded; may be empty */
-	int64_t good_revision;    /* the latest one whose files have passed the checks; 0: unknown */
-	uint32_t bad_digest;      /* of the first files that have failed them since then */
-	unsigned bad_versions;    /* 0, 1, or 2 for more */
-	unsigned rechecks;
-	char *changed;         /* The path, or the key behind a link, that has changed last. NULL at first. */
-	bool check_has_failed; /* It is the reason for `has_failed`. */
-	bool has_gap; /* The watch has begun anew since the files were last read, so it may have missed changes. */
 	uint64_t spread_ms;
 	struct random random;
-	struct bytes path;
-	struct followed followed; /* the keys of the watch */
-	bool is_due;              /* the files have to be read */
-	bool must_run;            /* even if they are as before */
-	bool was_cut_off, has_failed, has_run, said_why, is_on_observer;
-	bool has_old_mount;          /* The unit cannot see the current files until it is restarted. */
-	uint32_t checksum;           /* of the files before the last run */
-	uint64_t first_ms, delay_ms; /* of the changes that the command has not seen */
-	uint64_t due_ms;             /* by clock_steady_ms() */
-	struct reload_report report;
+
+	enum watcher_state state;
 	struct problem failure; /* of the last run */
 	struct tee output;      /* the same */
+	uint32_t checksum;      /* of the files before the last run */
+	uint64_t retry_ms;      /* the pause after the last run, if it has failed */
+	enum watcher_trouble trouble;
+	struct problem trouble_text;
+
+	enum watcher_due due;
+	uint64_t first_ms, delay_ms; /* of the changes that the command has not seen */
+	uint64_t due_ms;             /* by clock_steady_ms() */
+	unsigned rechecks;
+	struct followed followed; /* the keys of the watch */
+	struct reload_changes changes;
+	struct rewrites rewrites;
+	char *changed; /* The path, or the key behind a link, that has changed last. NULL at first. */
+
+	int64_t good_revision; /* the latest one whose files have passed the checks; 0: unknown */
+	uint32_t bad_digest;   /* of the first files that have failed them since then */
+	unsigned bad_versions; /* 0, 1, or 2 for more */
+
+	/* From the node's latest status: */
+	char *node;       /* its name; NULL at first */
+	int64_t revision; /* -1: it has not answered */
+	unsigned waits;   /* how often in a row it has had a reason not to serve the files */
+	struct reload_report report;
 };
+
+static bool reload_has_failed(const struct reload *reload)
+{
+	return reload->state == WATCHER_CHECK_FAILED || reload->state == WATCHER_STUCK ||
+	       reload->state == WATCHER_RELOAD_FAILED;
+}
+
+static bool reload_has_job(const struct reload *reload)
+{
+	return reload->state == WATCHER_PENDING || reload->state == WATCHER_STUCK;
+}
+
+/* ---- reporting ---- */
+
+static Etcfs__Control__FollowedState reload_classify(const struct reload *reload)
+{
+	if (reload->due != DUE_NEVER || reload->state == WATCHER_NEW || reload->state == WATCHER_PENDING)
+		return ETCFS__CONTROL__FOLLOWED_STATE__waiting;
+	if (reload->state == WATCHER_CHECK_FAILED)
+		return ETCFS__CONTROL__FOLLOWED_STATE__check_failed;
+	return reload->state == WATCHER_DONE && reload->trouble == TROUBLE_NONE
+	           ? ETCFS__CONTROL__FOLLOWED_STATE__done
+	           : ETCFS__CONTROL__FOLLOWED_STATE__reload_failed;
+}
 
 static void reload_set_state(struct reload *reload)
 {
-	Etcfs__Control__Followed *state = &reload->report.state;
-	bool has_trouble = reload->trouble.text[0] != '\0';
-	bool shows_failure = (reload->has_failed || reload->has_old_mount || has_trouble) && !reload->is_due;
-	const char *failure = reload->has_old_mount && !reload->check_has_failed ? RELOAD_NEEDS_RESTART
-	                      : has_trouble                                      ? reload->trouble.text
-	                                                                         : reload->failure.text;
-	state->state = shows_failure && reload->check_has_failed ? ETCFS__CONTROL__FOLLOWED_STATE__check_failed
-	               : shows_failure                           ? ETCFS__CONTROL__FOLLOWED_STATE__reload_failed
-	               : reload->is_due                          ? ETCFS__CONTROL__FOLLOWED_STATE__waiting
-	                                                         : ETCFS__CONTROL__FOLLOWED_STATE__done;
-	state->reason = (char *)(shows_failure ? failure : reload->is_due ? "the command is pending or running" : "");
-	state->output = (char *)(shows_failure ? reload->output.kept : "");
+	Etcfs__Control__Followed *report = &reload->report.state;
+	report->state = reload_classify(reload);
+	report->reason = report->output = (char *)"";
+	if (report->state == ETCFS__CONTROL__FOLLOWED_STATE__waiting) {
+		report->reason = (char *)"the command is pending or running";
+	} else if (report->state != ETCFS__CONTROL__FOLLOWED_STATE__done) {
+		bool shows_trouble = reload->trouble != TROUBLE_NONE &&
+		                     (reload->trouble != TROUBLE_OLD_MOUNT || reload->state != WATCHER_CHECK_FAILED);
+		report->reason = shows_trouble ? reload->trouble_text.text : reload->failure.text;
+		report->output = reload->output.kept;
+	}
+}
+
+static void reload_set_trouble(struct reload *reload, enum watcher_trouble trouble, const char *text)
+{
+	if (trouble != TROUBLE_NONE && trouble != reload->trouble)
+		command_fail(EXIT_FAILED, "%s", text);
+	reload->trouble = trouble;
+	snprintf(reload->trouble_text.text, sizeof reload->trouble_text.text, "%s", text ?: "");
 }
 
 static bool reload_is_rewritten(const struct reload *reload)
@@ -115,18 +170,20 @@ static bool reload_is_rewritten(const struct reload *reload)
 static void reload_find_trouble(struct reload *reload)
 {
 	AUTO_ARENA struct arena arena = {0};
-	const char *text = NULL;
-	if (reload_is_rewritten(reload))
-		text = arena_format(
+	if (reload->trouble == TROUBLE_OLD_MOUNT)
+		return;
+	if (reload_is_rewritten(reload)) {
+		const char *text = arena_format(
 		    &arena,
 		    "%.200s is rewritten by the service, its reload or its check, so changes to it may not be "
 		    "reloaded; keep that file on the local disk",
 		    table_escape(rewrites_find(&reload->rewrites), 0, &arena));
-	else if (reload->service.name != NULL && !reload->has_failed && !reload->is_due)
-		text = reload_find_loop(reload->invocation->reloads[0], &arena);
-	if (text != NULL && reload->trouble.text[0] == '\0')
-		command_fail(EXIT_FAILED, "%s", text);
-	snprintf(reload->trouble.text, sizeof reload->trouble.text, "%s", text ?: "");
+		reload_set_trouble(reload, TROUBLE_REWRITES, text);
+		return;
+	}
+	bool may_loop = reload->target.unit != NULL && reload->state == WATCHER_DONE && reload->due == DUE_NEVER;
+	const char *loop = may_loop ? job_find_loop(reload->target.unit, &arena) : NULL;
+	reload_set_trouble(reload, loop != NULL ? TROUBLE_LOOP : TROUBLE_NONE, loop);
 }
 
 static void reload_tell(struct reload *reload)
@@ -136,16 +193,18 @@ static void reload_tell(struct reload *reload)
 	reload_report_send(&reload->report, &reload->followed);
 }
 
-static void reload_note_change(struct reload *reload)
+/* ---- reading the files ---- */
+
+/* Plans the next reading, or postpones it until the files have settled. */
+static void reload_plan(struct reload *reload, enum watcher_due due)
 {
 	uint64_t now_ms = clock_steady_ms();
-	if (!reload->is_due) {
-		reload->is_due = true;
+	if (reload->due == DUE_NEVER) {
 		reload->first_ms = now_ms;
 		reload->delay_ms = random_below(&reload->random, reload->spread_ms + 1);
 	}
-	uint64_t settled_ms = now_ms + RELOAD_SETTLE_MS, latest_ms = reload->first_ms + RELOAD_SETTLE_MAX_MS;
-	reload->due_ms = (settled_ms < latest_ms ? settled_ms : latest_ms) + reload->delay_ms;
+	reload->due = MAX(reload->due, due);
+	reload->due_ms = MIN(now_ms + RELOAD_SETTLE_MS, reload->first_ms + RELOAD_SETTLE_MAX_MS) + reload->delay_ms;
 }
 
 /* Returns NULL if the node does not answer. */
@@ -153,21 +212,26 @@ static const Etcfs__Control__StatusResponse *reload_get_status(struct reload *re
 {
 	const Etcfs__Control__StatusRequest request = ETCFS__CONTROL__STATUS_REQUEST__INIT;
 	const Etcfs__Control__StatusResponse *status;
-	if (client_ask(reload->invocation, "status", &request.base, arena, &status) != EXIT_OK)
+	if (client_ask(reload->invocation, "status", &request.base, arena, &status) != EXIT_OK) {
+		reload->revision = -1;
 		return NULL;
+	}
 	free(reload->node);
 	reload->node = memory_dup_string(status->name);
-	reload->is_on_observer = status->observing != NULL;
-	reload->must_run |= reload->was_cut_off && (!status->kept_mount || reload->has_failed);
+	reload->revision = status->revision;
+	if (reload->due == DUE_IF_REMOUNTED &&
+	    (!status->kept_mount || (reload_has_failed(reload) && !reload_has_job(reload))))
+		reload->due = DUE_ALWAYS;
 	return status;
 }
 
 static void reload_explain_wait(struct reload *reload, const Etcfs__Control__StatusResponse *status)
 {
-	if (status == NULL || status->trouble[0] == '\0' || reload->said_why)
+	if (status == NULL || status->trouble[0] == '\0')
 		return;
-	command_fail(EXIT_FAILED, "the command will run once the node is serving files: %s", status->trouble);
-	reload->said_why = true;
+	if (reload->waits == 0)
+		command_fail(EXIT_FAILED, "the command will run once the node is serving files: %s", status->trouble);
+	reload->waits++;
 }
 
 /*
@@ -175,10 +239,9 @@ static void reload_explain_wait(struct reload *reload, const Etcfs__Control__Sta
  * nothing. An unhealthy member may still serve its files, for example with a full disk, and a change that has arrived
  * may be a revocation. So we try the same kind of read as its mount.
  */
-static bool reload_read_files(struct reload *reload, struct followed *ret_followed)
+static bool reload_read_files(struct reload *reload, const Etcfs__Control__StatusResponse *status,
+                              struct followed *ret_followed)
 {
-	AUTO_ARENA struct arena arena = {0};
-	const Etcfs__Control__StatusResponse *status = reload_get_status(reload, &arena);
 	if (status == NULL)
 		return false;
 	struct invocation reader = *reload->invocation;
@@ -191,77 +254,23 @@ static bool reload_read_files(struct reload *reload, struct followed *ret_follow
 		reload_explain_wait(reload, status);
 		return false;
 	}
-	reload->said_why = false;
+	reload->waits = 0;
 	return true;
 }
 
-/* ---- the command ---- */
-
-/* For the signal handler: the running command, negated if it has a process group of its own. 0: none */
-static volatile sig_atomic_t reload_running;
-
-/* Otherwise a command that hangs would stay, and run beside that of the next etcfs. A signal from the terminal has
- * already reached a command in this process group. */
-static void reload_end(int number, siginfo_t *info, void *context)
+/* Whether the files are still those that were read for this run. */
+static bool reload_has_same_files(struct reload *reload)
 {
-	if (reload_running < 0)
-		kill(reload_running, number);
-	else if (reload_running > 0 && info->si_code != SI_KERNEL)
-		descendants_signal(number, 0);
-	reload_report_leave();
-	signals_end_by(number);
+	AUTO_ARENA struct arena arena = {0};
+	struct followed now;
+	if (!reload_read_files(reload, reload_get_status(reload, &arena), &now))
+		return false;
+	bool is_same = now.digest == reload->followed.digest;
+	followed_fini(&now);
+	return is_same;
 }
 
-static void reload_end_by_signals(void)
-{
-	static const int ends[] = {SIGINT, SIGTERM, SIGHUP};
-	const struct sigaction action = {.sa_sigaction = reload_end, .sa_flags = SA_SIGINFO | SA_RESTART};
-	for (size_t at = 0; at < sizeof ends / sizeof *ends; at++) {
-		struct sigaction before;
-		if (sigaction(ends[at], NULL, &before) == 0 && before.sa_handler != SIG_IGN) /* nohup(1) */
-			sigaction(ends[at], &action, NULL);
-	}
-}
-
-/* At a terminal the command stays in the foreground, so that it can ask for a password. */
-static pid_t reload_fork(void)
-{
-	bool has_group = !terminal_is_available();
-	pid_t child = fork();
-	if (child >= 0 && has_group)
-		setpgid(child, child); /* in both processes: either may be first */
-	if (child > 0)
-		reload_running = has_group ? -child : child;
-	return child;
-}
-
-/* As process 1, this also reaps the processes that earlier commands have left. */
-static enum err reload_execute(const char *command, struct tee *output, struct problem *problem)
-{
-	int status = 0;
-	tee_open(output);
-	pid_t child = reload_fork();
-	int error = errno;
-	if (child == 0) {
-		tee_enter(output);
-		execl("/bin/sh", "sh", "-c", command, (char *)NULL);
-		_exit(127);
-	}
-	tee_follow(output, child);
-	if (child < 0)
-		return problem_set(problem, "cannot start the command: %s", strerror(error));
-	for (pid_t ended = 0; ended != child && (ended >= 0 || errno == EINTR);)
-		ended = wait(&status);
-	reload_running = 0;
-	if (WIFSIGNALED(status))
-		return problem_set(problem, "the command was killed by signal %d (%s)", WTERMSIG(status),
-		                   strsignal(WTERMSIG(status)));
-	if (WEXITSTATUS(status) != 0)
-		return problem_set(problem,
-		                   "the command failed with status %d; it will run again after the next change",
-		                   WEXITSTATUS(status));
-	return ERR_OK;
-}
+/* ---- a run ---- */
 
 static void reload_keep_output(struct reload *reload, const struct shell_result *result)
 {
@@ -286,84 +295,148 @@ static const char *reload_advise(const struct reload *reload, struct arena *aren
 	                    reload->good_revision, key);
 }
 
-static bool reload_passes_checks(struct reload *reload)
+/* A check such as `sshd -t` cannot pass while its service is down, so the advice must not only blame the files. */
+static void reload_fail_check(struct reload *reload, const struct shell_result *result)
 {
 	AUTO_ARENA struct arena arena = {0};
-	struct shell_result result = services_check(reload->checks, NULL, &arena);
-	if (result.failure != NULL && reload->service.name != NULL &&
-	    reload_revive(reload->invocation->reloads[0], &arena)) {
-		reload->service_reload.may_be_fresh = true;
-		result = services_check(reload->checks, NULL, &arena);
-	}
-	if (result.failure == NULL) {
-		reload->good_revision = reload->report.state.seen;
-		reload->bad_versions = 0;
-		return true;
-	}
+	const char *name = reload->target.unit;
+	const struct unit unit = name != NULL ? unit_peek(name, &arena) : (struct unit){0};
 	if (reload->bad_versions == 0)
 		reload->bad_digest = reload->followed.digest;
 	reload->bad_versions = reload->bad_digest != reload->followed.digest ? 2 : MAX(reload->bad_versions, 1);
-	reload_keep_output(reload, &result);
+	reload->state = WATCHER_CHECK_FAILED;
+	reload_keep_output(reload, result);
 	snprintf(reload->failure.text, sizeof reload->failure.text,
-	         "%.200s, so the reload was skipped; correct the error, or %s", result.failure,
-	         reload_advise(reload, &arena));
-	return false;
+	         "%.200s, so the reload was skipped; correct the error, or %s%s", result->failure,
+	         reload_advise(reload, &arena),
+	         policy_unit_is_down(&unit)
+	             ? arena_format(&arena,
+	                            "; if the check only needs the failed service, run 'systemctl restart %.80s'", name)
+	             : "");
 }
 
-static bool reload_files_have_changed(struct reload *reload)
+static bool reload_revive(struct reload *reload)
 {
-	struct followed now;
-	if (!reload_read_files(reload, &now))
-		return false;
-	bool differs = now.digest != reload->followed.digest;
-	followed_fini(&now);
-	return differs;
+	const char *unit = reload->target.unit;
+	return unit != NULL && passed_has(unit, reload->checks, reload->followed.digest) &&
+	       reload_has_same_files(reload) && job_revive(&reload->target);
 }
 
-static void reload_run_command(struct reload *reload)
+static void reload_note_job(struct reload *reload, const struct job_result *result)
+{
+	static const enum watcher_state states[] = {[JOB_DONE] = WATCHER_DONE,
+	                                            [JOB_PENDING] = WATCHER_PENDING,
+	                                            [JOB_STUCK] = WATCHER_STUCK,
+	                                            [JOB_EXITED] = WATCHER_RELOAD_FAILED,
+	                                            [JOB_FAILED] = WATCHER_RELOAD_FAILED};
+	reload->state = states[result->status];
+	if (result->status == JOB_EXITED || result->status == JOB_DONE)
+		reload->target.request.has_exited = result->status == JOB_EXITED;
+	reload_keep_output(reload, &result->shell);
+	snprintf(reload->failure.text, sizeof reload->failure.text, "%.300s%s", result->shell.failure ?: "",
+	         reload->state == WATCHER_RELOAD_FAILED ? "; it will be repeated" : "");
+}
+
+static const char *reload_name_job(const struct reload *reload, struct arena *arena)
+{
+	return arena_format(arena, "the %s of %s", reload->target.request.verb == VERB_RESTART ? "restart" : "reload",
+	                    reload->service.name ?: reload->target.unit);
+}
+
+/* A service of `etcfs service add` records the files with which it starts. If those are the current ones, it needs no
+ * restart. It needs no reload either, but only if it may have just started, because touching a file requests one. */
+enum freshness { MAY_BE_FRESH, IS_NOT_FRESH };
+
+/* False: the unit has become busy since the check, so nothing was done. */
+static bool reload_run_unit(struct reload *reload, enum freshness freshness)
 {
 	AUTO_ARENA struct arena arena = {0};
-	if (reload->service.name == NULL) {
-		reload->has_failed = reload_execute(reload->command, &reload->output, &reload->failure) != ERR_OK;
-		return;
-	}
-	reload->service_reload.digest = reload->followed.digest;
-	const struct shell_result result = reload_run_service(&reload->service, &reload->service_reload, &arena);
-	reload_keep_output(reload, &result);
-	reload->has_failed = result.failure != NULL;
-	if (reload->has_failed)
-		snprintf(reload->failure.text, sizeof reload->failure.text, "%.300s; it will be repeated",
-		         result.failure);
+	const struct local_service *service = &reload->service;
+	struct reload_target target = reload->target;
+	if (service->name != NULL && (service->restarts || freshness == MAY_BE_FRESH) &&
+	    services_started_with(service->name, reload->followed.digest))
+		target.request.verb = VERB_NONE;
+	else if (service->name != NULL) /* The record must not stand for the files that the service reads next. */
+		services_forget_start(service->name);
+	const struct job_result result = job_run(&target, reload_name_job(reload, &arena), &arena);
+	if (result.status != JOB_DEFERRED)
+		reload_note_job(reload, &result);
+	return result.status != JOB_DEFERRED;
 }
 
-/* Runs the checks, and then the command. False: the files have changed in between, so begin again.
+/* Runs the checks, and then the reload. False: something has changed in between, so begin again.
  *
- * A typo that is saved while the check runs must not reach the service. If the files never stop changing, a service
- * fails its run, which is repeated. Other watchers repeat nothing, so they run their command after a few tries. */
+ * A typo that is saved while the check runs must not reach the service. If the files never stop changing, the run
+ * fails, and is repeated later. */
 static bool reload_run_checked(struct reload *reload)
 {
-	reload_tell(reload);
-	reload->has_failed = reload->check_has_failed = !reload_passes_checks(reload);
-	bool is_unchecked = !reload->has_failed && reload->checks[0] != NULL && reload_files_have_changed(reload);
-	if (is_unchecked && reload->rechecks < RELOAD_RECHECKS_MAX) {
+	AUTO_ARENA struct arena arena = {0};
+	enum freshness freshness = reload->state == WATCHER_NEW ? MAY_BE_FRESH : IS_NOT_FRESH;
+	struct shell_result result = services_check(reload->checks, NULL, &arena);
+	if (result.failure != NULL && !result.timed_out && reload_revive(reload)) {
+		freshness = MAY_BE_FRESH;
+		result = services_check(reload->checks, NULL, &arena);
+	}
+	bool is_checked = reload->checks[0] == NULL || reload_has_same_files(reload);
+	if (result.failure != NULL) {
+		reload_fail_check(reload, &result);
+		return true;
+	}
+	if (!is_checked && reload->rechecks < RELOAD_RECHECKS_MAX) {
 		reload->rechecks++;
-		reload->must_run = true;
 		return false;
 	}
-	if (is_unchecked && reload->service.name != NULL) {
-		reload->has_failed = reload->check_has_failed = true;
+	if (!is_checked) {
+		reload->state = WATCHER_CHECK_FAILED;
 		reload->output.kept[0] = '\0';
 		snprintf(reload->failure.text, sizeof reload->failure.text, "%s", RELOAD_KEEPS_CHANGING);
+		return true;
 	}
-	if (!reload->has_failed)
-		reload_run_command(reload);
-	if (reload->has_failed)
+	reload->good_revision = reload->report.state.seen;
+	reload->bad_versions = 0;
+	if (reload->target.unit != NULL && reload->checks[0] != NULL)
+		passed_add(reload->target.unit, reload->checks, reload->followed.digest);
+	if (reload->target.unit != NULL)
+		return reload_run_unit(reload, freshness);
+	enum err err = exec_run(reload->command, &reload->output, &reload->failure);
+	reload->state = err == ERR_OK ? WATCHER_DONE : WATCHER_RELOAD_FAILED;
+	return true;
+}
+
+/* After a run, or after its job has changed the state. */
+static void reload_note_outcome(struct reload *reload)
+{
+	if (reload_has_failed(reload))
 		command_fail(EXIT_FAILED, "%s", reload->failure.text);
-	bool retries = reload->has_failed && reload->service.name != NULL;
-	reload->retry_ms = retries ? MIN(MAX(2 * reload->retry_ms, RELOAD_RETRY_MS), RELOAD_CHECK_AGAIN_MS) : 0;
-	reload->service_reload.may_be_fresh &= reload->has_failed; /* A retry may start the service. */
+	if (!reload_has_failed(reload) || reload->target.unit == NULL)
+		reload->retry_ms = 0;
+	else
+		reload->retry_ms = MIN(MAX(2 * reload->retry_ms, RELOAD_RETRY_MS), RELOAD_CHECK_AGAIN_MS);
+}
+
+/* Up to which revision this node's changes may be the work of the last run. A command may well take so long that a
+ * script saves its file only during runs, so only its checks count, at whose end the revision was last read. */
+static int64_t reload_find_end(struct reload *reload)
+{
+	AUTO_ARENA struct arena arena = {0};
+	if (reload_has_job(reload))
+		return INT64_MAX;
+	if (reload->target.unit != NULL)
+		reload_get_status(reload, &arena);
+	return reload->target.unit != NULL || reload->checks[0] != NULL ? reload->revision : 0;
+}
+
+static bool reload_run_once(struct reload *reload)
+{
+	uint64_t began_ms = clock_steady_ms();
+	reload_tell(reload);
+	if (!reload_run_checked(reload))
+		return false;
+	reload_note_outcome(reload);
 	reload->checksum = reload->followed.checksum;
 	reload->rechecks = 0;
+	rewrites_note_run(&reload->rewrites, 2 * (clock_steady_ms() - began_ms) + reload->spread_ms);
+	rewrites_note_end(&reload->rewrites, reload_find_end(reload));
 	return true;
 }
 
@@ -403,41 +476,77 @@ static void reload_warn_of_absence(const struct reload *reload)
 /* A service with an old mount may accept its reload, although it cannot read the new files. */
 static void reload_check_mount(struct reload *reload, const Etcfs__Control__StatusResponse *status)
 {
-	bool had_old_mount = reload->has_old_mount;
-	if (status != NULL && reload->invocation->exec == NULL)
-		reload->has_old_mount = reload_has_process(reload->invocation->reloads[0], status->old_mount_pids,
-		                                           status->n_old_mount_pids);
-	if (reload->has_old_mount && !had_old_mount)
-		command_fail(EXIT_FAILED, "%s", RELOAD_NEEDS_RESTART);
-	uint64_t pause_ms = reload->retry_ms != 0 ? reload->retry_ms : RELOAD_CHECK_AGAIN_MS;
-	reload->due_ms = clock_steady_ms() + (reload->has_old_mount ? RELOAD_OLD_MOUNT_MS : pause_ms);
+	if (status == NULL || reload->target.unit == NULL)
+		return;
+	if (job_has_process(reload->target.unit, status->old_mount_pids, status->n_old_mount_pids))
+		reload_set_trouble(reload, TROUBLE_OLD_MOUNT, RELOAD_NEEDS_RESTART);
+	else if (reload->trouble == TROUBLE_OLD_MOUNT)
+		reload_set_trouble(reload, TROUBLE_NONE, NULL);
 }
 
-static bool reload_awaits_repair(const struct reload *reload)
+/* The end of a job, the restart of a unit, and the correction of a local file that the check reads raise no event. */
+static bool reload_needs_polling(const struct reload *reload)
 {
-	if (reload->service.name == NULL || reload->has_old_mount)
-		return reload->has_old_mount || reload->check_has_failed;
-	return (reload->has_failed || reload->trouble.text[0] != '\0') && !reload_is_rewritten(reload);
+	if (reload_has_job(reload) || reload->trouble == TROUBLE_OLD_MOUNT)
+		return true;
+	if (reload_is_rewritten(reload))
+		return false;
+	return reload->target.unit != NULL ? reload_has_failed(reload) || reload->trouble != TROUBLE_NONE
+	                                   : reload->state == WATCHER_CHECK_FAILED;
 }
 
-/* Restarting the unit, or correcting a local file that the check reads, raises no event. So these are polled, and the
- * failed run is then repeated. */
-static void reload_await_repair(struct reload *reload)
+static void reload_rest(struct reload *reload)
+{
+	uint64_t pause_ms = reload->retry_ms != 0 ? reload->retry_ms : RELOAD_CHECK_AGAIN_MS;
+	if (reload_has_job(reload))
+		pause_ms = RELOAD_AGAIN_MS;
+	else if (reload->trouble == TROUBLE_OLD_MOUNT)
+		pause_ms = RELOAD_OLD_MOUNT_MS;
+	reload->due_ms = clock_steady_ms() + pause_ms;
+}
+
+static void reload_poll_job(struct reload *reload)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct job_result result = job_resume(reload->target.unit, reload_name_job(reload, &arena), &arena);
+	if (result.status == (reload->state == WATCHER_PENDING ? JOB_PENDING : JOB_STUCK))
+		return;
+	reload_note_job(reload, &result);
+	reload_note_outcome(reload);
+	rewrites_note_end(&reload->rewrites, reload_find_end(reload));
+	reload_tell(reload);
+}
+
+/* Repeats a failed run. A command is not told about each check that still fails. */
+static void reload_poll_repair(struct reload *reload)
 {
 	AUTO_ARENA struct arena arena = {0};
 	reload_check_mount(reload, reload_get_status(reload, &arena));
-	if (reload->has_old_mount)
+	if (reload->trouble == TROUBLE_OLD_MOUNT ||
+	    (reload->target.unit == NULL && services_check(reload->checks, NULL, &arena).failure != NULL))
 		return;
-	if (reload->check_has_failed && reload->service.name == NULL &&
-	    services_check(reload->checks, NULL, &arena).failure != NULL) {
-		reload->due_ms = clock_steady_ms() + RELOAD_CHECK_AGAIN_MS; /* The check may have taken long. */
-		return;
-	}
-	if (reload->has_failed) {
-		reload->must_run = true;
-		reload_note_change(reload);
-	}
+	if (reload_has_failed(reload))
+		reload_plan(reload, DUE_ALWAYS);
 	reload_tell(reload);
+}
+
+static void reload_poll(struct reload *reload)
+{
+	if (reload_has_job(reload))
+		reload_poll_job(reload);
+	else
+		reload_poll_repair(reload);
+	if (reload->due == DUE_NEVER)
+		reload_rest(reload);
+}
+
+/* While changes are being ignored as rewrites, the checksum differs because of them. */
+static bool reload_must_run(const struct reload *reload)
+{
+	const struct followed *now = &reload->followed;
+	bool compares = reload->due >= DUE_IF_DIFFERENT || (!now->is_everything && !reload_is_rewritten(reload));
+	return reload->due == DUE_ALWAYS || reload->state == WATCHER_NEW || reload_changes_matter(&reload->changes) ||
+	       now->refusal != ERR_OK || (compares && now->checksum != reload->checksum);
 }
 
 /* Changes that come while the command runs wait in the connection. False: the watch is for the wrong keys. */
@@ -445,7 +554,9 @@ static bool reload_run_if_served(struct reload *reload)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct followed now;
-	if (!reload_read_files(reload, &now)) {
+	bool is_busy = reload->target.unit != NULL && job_must_wait(reload->target.unit);
+	const Etcfs__Control__StatusResponse *status = reload_get_status(reload, &arena);
+	if (is_busy || !reload_read_files(reload, status, &now)) {
 		reload->due_ms = clock_steady_ms() + RELOAD_AGAIN_MS;
 		return true;
 	}
@@ -454,25 +565,22 @@ static bool reload_run_if_served(struct reload *reload)
 	reload->followed = now;
 	if (!is_watched)
 		return false;
-	if (reload->is_on_observer && !now.has_files && now.refusal == ERR_OK)
+	if (status->observing != NULL && !now.has_files && now.refusal == ERR_OK)
 		reload_warn_of_absence(reload);
-	else if (!reload->has_run)
+	else if (reload->state == WATCHER_NEW)
 		reload_warn(reload);
-	bool differs = now.checksum != reload->checksum && (reload->has_gap || !now.is_everything);
-	bool runs = reload->must_run || reload_changes_matter(&reload->changes) || now.refusal != ERR_OK || differs;
-	uint64_t began_ms = clock_steady_ms();
-	if (runs && !reload_run_checked(reload))
+	bool runs = reload_must_run(reload);
+	if (runs && !reload_run_once(reload)) {
+		reload->due = DUE_ALWAYS;
 		return true;
+	}
 	reload_changes_clear(&reload->changes);
-	reload->has_run = true;
-	reload->is_due = reload->must_run = reload->was_cut_off = reload->has_gap = false;
-	const Etcfs__Control__StatusResponse *status = reload_get_status(reload, &arena);
+	reload->due = DUE_NEVER;
+	status = reload_get_status(reload, &arena);
 	if (runs)
 		reload->changes.run_revision = status != NULL ? status->revision : INT64_MAX;
-	if (runs && reload->service.name != NULL)
-		rewrites_note_run(&reload->rewrites, status != NULL ? status->revision : 0,
-		                  clock_steady_ms() - began_ms, reload->spread_ms);
 	reload_check_mount(reload, status);
+	reload_rest(reload);
 	reload_tell(reload);
 	return true;
 }
@@ -485,36 +593,53 @@ static void reload_note_key(struct reload *reload, struct bytes key)
 	    memory_dup_string(table_escape(scope_holds(reload->path, key) ? reload->path : key, 0, &arena));
 }
 
-/* False: none of the events matters. A temporary file can be the cause of a failure, so after one, all of them do. */
-static bool reload_add_events(struct reload *reload, const Etcfs__Control__Change *change)
+/* A temporary file can be the cause of a failure, so after one, every event leads to a run. But if the runs themselves
+ * keep writing files, the temporary ones are probably their own. */
+static void reload_add_events(struct reload *reload, const Etcfs__Control__Change *change)
 {
-	bool cares = false;
+	bool is_own = reload->node != NULL && strcmp(change->node, reload->node) == 0;
+	bool has_failed = reload_has_failed(reload) && !reload_has_job(reload);
 	for (size_t at = 0; at < change->n_events; at++) {
 		struct bytes key = proto_bytes(change->events[at]->record->key);
 		if (!followed_has(&reload->followed, key) ||
-		    (!reload->has_failed && followed_is_temporary(&reload->followed, key)))
+		    (!has_failed && followed_is_temporary(&reload->followed, key)))
 			continue;
-		bool is_own = reload->node != NULL && strcmp(change->node, reload->node) == 0;
 		if (rewrites_add(&reload->rewrites, key, change->revision, is_own))
 			continue;
+		bool is_habit = rewrites_are_habit(&reload->rewrites);
+		if (is_habit)
+			reload->changes.run_revision = 0;
 		reload_changes_add(&reload->changes, change->events[at]);
 		reload_note_key(reload, key);
-		cares = true;
+		reload_plan(reload, has_failed && !is_habit ? DUE_ALWAYS : DUE_IF_IT_MATTERS);
 	}
-	return cares;
 }
 
-/* Returns when the connection ends, or with EXIT_OK when the watch is for the wrong keys. */
-static enum cli_exit reload_listen(struct reload *reload, struct client *client)
+static void reload_hear(struct reload *reload, const Etcfs__Control__WatchResponse *answer)
+{
+	if (answer->repaired)
+		reload_plan(reload, DUE_ALWAYS);
+	else if (answer->change != NULL)
+		reload_add_events(reload, answer->change);
+	reload->report.state.seen = answer->revision;
+	if (answer->question != NULL)
+		reload->report.state.question = answer->question->number;
+	if (answer->question != NULL || (reload_is_rewritten(reload) && reload->trouble < TROUBLE_REWRITES))
+		reload_tell(reload);
+}
+
+/* Returns when the connection ends, or with EXIT_OK when the watch is for the wrong keys. `gap` is what the time
+ * without a watch calls for. */
+static enum cli_exit reload_listen(struct reload *reload, struct client *client, enum watcher_due gap)
 {
 	AUTO_ARENA struct arena arena; /* of one answer */
 	arena_init(&arena);
 	for (bool has_begun = false;; has_begun = true) {
 		uint64_t now_ms = clock_steady_ms();
-		if (has_begun && (reload->is_due || reload_awaits_repair(reload)) &&
+		if (has_begun && (reload->due != DUE_NEVER || reload_needs_polling(reload)) &&
 		    (now_ms >= reload->due_ms || !client_hears(client, reload->due_ms - now_ms))) {
-			if (!reload->is_due)
-				reload_await_repair(reload);
+			if (reload->due == DUE_NEVER)
+				reload_poll(reload);
 			else if (!reload_run_if_served(reload))
 				return EXIT_OK;
 			continue;
@@ -524,20 +649,16 @@ static enum cli_exit reload_listen(struct reload *reload, struct client *client)
 		enum cli_exit status = client_receive(client, -1, &arena, &answer);
 		if (status != EXIT_OK)
 			return status;
-		bool cares = answer->repaired || (answer->change != NULL && reload_add_events(reload, answer->change));
-		reload->must_run |= answer->repaired || (cares && reload->has_failed);
-		if (cares || (!has_begun && (reload->was_cut_off || !reload->is_due)))
-			reload_note_change(reload);
-		reload->report.state.seen = answer->revision;
-		if (answer->question != NULL)
-			reload->report.state.question = answer->question->number;
-		if (answer->question != NULL || (reload_is_rewritten(reload) && reload->trouble.text[0] == '\0'))
-			reload_tell(reload);
+		if (!has_begun && (gap == DUE_IF_REMOUNTED || reload->due == DUE_NEVER))
+			reload_plan(reload, gap);
+		else if (!has_begun) /* The files have settled already. */
+			reload->due = MAX(reload->due, gap);
+		reload_hear(reload, answer);
 	}
 }
 
-/* EXIT_OK: watch again. */
-static enum cli_exit reload_watch(struct reload *reload)
+/* EXIT_OK: watch again, with the new *gap. */
+static enum cli_exit reload_watch(struct reload *reload, enum watcher_due *gap)
 {
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
@@ -547,43 +668,59 @@ static enum cli_exit reload_watch(struct reload *reload)
 	if (status != EXIT_OK)
 		return status;
 	client.resumes = client.accepts_gaps = client.awaits_quorum = true;
-	reload->has_gap = true;
 	reload_set_state(reload);
 	request.follower = reload_report_begin(&reload->report, &client, &reload->followed);
 	status = client_send(&client, "watch", reload->invocation->local, &request.base);
 	if (status == EXIT_OK)
-		status = reload_listen(reload, &client);
+		status = reload_listen(reload, &client, *gap);
 	client_close(&client);
+	*gap = client.lost ? DUE_IF_REMOUNTED : DUE_IF_DIFFERENT;
 	if (!client.lost)
 		return status;
-	reload->was_cut_off = true;
 	if (client.lacked_quorum)
 		reload_explain_wait(reload, reload_get_status(reload, &arena));
 	poll(NULL, 0, RELOAD_RECONNECT_MS);
 	return EXIT_OK;
 }
 
+/* A running service of `etcfs service add` is restarted only if it was added with --restart. */
+static enum cli_exit reload_find_target(struct reload *reload, struct arena *arena)
+{
+	const struct invocation *invocation = reload->invocation;
+	const char *service = invocation->exec == NULL ? getenv(SERVICES_VARIABLE) : NULL;
+	reload->checks = invocation->checks;
+	reload->command = invocation->exec ?: invocation->reloads[0];
+	if (invocation->exec == NULL)
+		reload->target = job_parse(reload->command);
+	if (service == NULL)
+		return EXIT_OK;
+	if (services_read(service, arena, &reload->service, &reload->failure) != ERR_OK)
+		return command_fail(EXIT_FAILED, "%s", reload->failure.text);
+	bool restarts = reload->service.restarts;
+	reload->checks = reload->service.checks;
+	reload->target = (struct reload_target){
+	    arena_format(arena, "%s.service", service),
+	    {restarts ? VERB_RESTART : VERB_RELOAD_OR_RESTART, .starts_failed = true, .never_restarts = !restarts}};
+	return EXIT_OK;
+}
+
 enum cli_exit reload_follow(const struct invocation *invocation, struct bytes path, struct arena *arena)
 {
-	struct reload reload = {
-	    .invocation = invocation, .path = scope_trim(path), .must_run = true, .service_reload.may_be_fresh = true};
-	enum cli_exit status = EXIT_OK;
+	struct reload reload = {.invocation = invocation, .path = scope_trim(path)};
 	if (invocation->spread != NULL && quantity_ms(invocation->spread, &reload.spread_ms) != ERR_OK)
 		return command_fail(EXIT_USAGE,
 		                    "--spread: invalid duration '%s'; expected a number with a unit, up to 24h (for "
 		                    "example, 10s or 2m)",
 		                    invocation->spread);
-	const char *service = invocation->exec == NULL ? getenv(SERVICES_VARIABLE) : NULL;
-	if (service != NULL && services_read(service, arena, &reload.service, &reload.failure) != ERR_OK)
-		return command_fail(EXIT_FAILED, "%s", reload.failure.text);
-	reload.checks = service != NULL ? reload.service.checks : invocation->checks;
-	reload.command = invocation->exec != NULL ? invocation->exec : reload_script(invocation->reloads[0], arena);
+	enum cli_exit status = reload_find_target(&reload, arena);
+	if (status != EXIT_OK)
+		return status;
 	random_init(&reload.random, random_from_system());
 	reload_report_init(&reload.report, invocation, reload.path, arena);
-	reload_end_by_signals();
+	exec_end_by_signals();
 	reload.followed = followed_of_path(reload.path);
-	while (status == EXIT_OK)
-		status = reload_watch(&reload);
+	for (enum watcher_due gap = DUE_IF_DIFFERENT; status == EXIT_OK;)
+		status = reload_watch(&reload, &gap);
 	reload_changes_clear(&reload.changes);
 	rewrites_fini(&reload.rewrites);
 	free(reload.node);

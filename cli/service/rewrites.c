@@ -8,6 +8,8 @@
 
 enum {
 	REWRITES_RUNS = 5, /* A person or a script rarely saves the same file during so many runs, and never between. */
+	/* A check that writes only what another machine has overwritten leaves the file alone in some runs. */
+	REWRITES_GAP_RUNS = 3,
 	REWRITES_OTHERS_MS = 10000,
 };
 
@@ -17,14 +19,40 @@ static void rewrites_remove(struct rewrites *rewrites, struct rewrite *rewrite)
 	*rewrite = rewrites->all[--rewrites->count];
 }
 
-void rewrites_note_run(struct rewrites *rewrites, int64_t revision, uint64_t took_ms, uint64_t spread_ms)
+static bool rewrites_is_recent(const struct rewrites *rewrites, const struct rewrite *rewrite)
+{
+	return rewrite->runs != 0 && rewrites->run - rewrite->last_run < REWRITES_GAP_RUNS;
+}
+
+/* With many machines, this node may run several times before the same other machine writes again. */
+static bool rewrites_is_kept(const struct rewrites *rewrites, const struct rewrite *rewrite)
+{
+	bool is_repeated_by_others = !rewrite->is_own && rewrite->runs > 1;
+	return rewrites_is_recent(rewrites, is_repeated_by_others ? &rewrites->any : rewrite);
+}
+
+void rewrites_note_run(struct rewrites *rewrites, uint64_t lag_ms)
 {
 	for (size_t at = rewrites->count; at-- > 0;)
-		if (rewrites->all[at].last_run != rewrites->run)
+		if (!rewrites_is_kept(rewrites, &rewrites->all[at]))
 			rewrites_remove(rewrites, &rewrites->all[at]);
+	if (!rewrites_is_recent(rewrites, &rewrites->any))
+		rewrites->any.runs = 0;
 	rewrites->run++;
+	rewrites->others_ms = REWRITES_OTHERS_MS + lag_ms;
+}
+
+void rewrites_note_end(struct rewrites *rewrites, int64_t revision)
+{
 	rewrites->revision = revision;
-	rewrites->until_ms = clock_steady_ms() + REWRITES_OTHERS_MS + 2 * took_ms + spread_ms;
+	rewrites->until_ms = revision == INT64_MAX ? UINT64_MAX : clock_steady_ms() + rewrites->others_ms;
+}
+
+static void rewrites_count(const struct rewrites *rewrites, struct rewrite *rewrite)
+{
+	if (rewrite->last_run != rewrites->run && rewrite->runs < REWRITES_RUNS)
+		rewrite->runs++;
+	rewrite->last_run = rewrites->run;
 }
 
 static struct rewrite *rewrites_lookup(struct rewrites *rewrites, struct bytes key)
@@ -35,25 +63,51 @@ static struct rewrite *rewrites_lookup(struct rewrites *rewrites, struct bytes k
 	return NULL;
 }
 
+static bool rewrites_is_certain(const struct rewrite *rewrite)
+{
+	return rewrite->is_own && rewrite->runs >= REWRITES_RUNS;
+}
+
+/* A key that is known to be rewritten here stays so after an edit, so that the loop does not begin again. Without such
+ * a key, this node's edit suggests that a busy client has also made the changes during the runs. */
+static void rewrites_note_edit(struct rewrites *rewrites, struct rewrite *rewrite, bool is_own)
+{
+	bool has_certain = false;
+	if (rewrite != NULL && !rewrites_is_certain(rewrite))
+		rewrites_remove(rewrites, rewrite);
+	for (size_t at = 0; at < rewrites->count; at++)
+		has_certain |= rewrites_is_certain(&rewrites->all[at]);
+	if (is_own && !has_certain)
+		rewrites->any.runs = 0;
+}
+
 bool rewrites_add(struct rewrites *rewrites, struct bytes key, int64_t revision, bool is_own)
 {
 	struct rewrite *rewrite = rewrites_lookup(rewrites, key);
-	if (!is_own)
-		return rewrite != NULL && rewrite->runs >= REWRITES_RUNS && clock_steady_ms() < rewrites->until_ms;
-	if (revision > rewrites->revision) {
-		if (rewrite != NULL && rewrite->runs < REWRITES_RUNS)
-			rewrites_remove(rewrites, rewrite);
+	if (is_own ? revision > rewrites->revision : clock_steady_ms() >= rewrites->until_ms) {
+		rewrites_note_edit(rewrites, rewrite, is_own);
 		return false;
 	}
+	if (is_own)
+		rewrites_count(rewrites, &rewrites->any);
+	else if (rewrite != NULL && rewrite->is_own)
+		return rewrite->runs >= REWRITES_RUNS;
+	else if (!rewrites_are_habit(rewrites))
+		return false;
 	if (rewrite == NULL && rewrites->count == REWRITES_KEYS_MAX)
 		return rewrites_find(rewrites).size != 0;
 	if (rewrite == NULL) {
 		rewrite = &rewrites->all[rewrites->count++];
 		*rewrite = (struct rewrite){.key = bytes_of(memory_dup(key.data, key.size), key.size)};
 	}
-	rewrite->runs += rewrite->last_run != rewrites->run;
-	rewrite->last_run = rewrites->run;
+	rewrite->is_own |= is_own;
+	rewrites_count(rewrites, rewrite);
 	return rewrite->runs >= REWRITES_RUNS;
+}
+
+bool rewrites_are_habit(const struct rewrites *rewrites)
+{
+	return rewrites->any.runs >= REWRITES_RUNS;
 }
 
 struct bytes rewrites_find(const struct rewrites *rewrites)

@@ -3,34 +3,44 @@
  * Notices a service, reload or check that rewrites one of its own files. Each run would then cause the next one, on
  * every machine.
  *
- * The watcher does not know which process wrote a file. So it looks for a key that this node changes during several
- * runs in a row, and never between them. After that, changes of the key that belong to a run are ignored: this node's
- * during the run, and those of other nodes, which do the same, until shortly after it. Any other change is an edit.
+ * The watcher does not know which process wrote a file. So it looks for a key that this node keeps changing during its
+ * runs, and never between them. After that, changes of the key that belong to a run are ignored: this node's during the
+ * run, and those of other nodes, which do the same, until shortly after it. Any other change is an edit.
+ *
+ * Each machine may write a key of its own. So while this node's runs write files, the keys that other nodes keep
+ * changing shortly after them are learned in the same way.
  */
 #pragma once
 
 #include "api/control/control.h"
 
-enum { REWRITES_KEYS_MAX = 64 /* Once one of these is ignored, so are the further keys of that run. */ };
+enum { REWRITES_KEYS_MAX = 256 /* Once one of these is ignored, so are the further keys of that run. */ };
 
 struct rewrite {
 	struct bytes key;
 	uint64_t last_run;
-	unsigned runs; /* in a row */
+	unsigned runs;
+	bool is_own; /* This node has changed it too. */
 };
 
 struct rewrites {
 	struct rewrite all[REWRITES_KEYS_MAX];
 	size_t count;
-	uint64_t run;      /* the number of the latest run */
-	int64_t revision;  /* of the node when that run ended */
-	uint64_t until_ms; /* Until then, other machines may still be busy with the same change. */
+	struct rewrite any; /* counts the runs during which this node has changed any key */
+	uint64_t run;       /* the number of the latest run */
+	int64_t revision;   /* of the node when that run ended */
+	uint64_t others_ms; /* for how long after that run other machines may still be busy with the same change */
+	uint64_t until_ms;  /* when that time is over */
 };
 
-/* Call it after each run. The changes that were made during the run arrive afterwards. */
-void rewrites_note_run(struct rewrites *rewrites, int64_t revision, uint64_t took_ms, uint64_t spread_ms);
+/* Call both after each run, and the second one again if its job ends later. The changes that were made during the run
+ * arrive afterwards. `lag_ms` is how much later than this machine another one may finish. */
+void rewrites_note_run(struct rewrites *rewrites, uint64_t lag_ms);
+void rewrites_note_end(struct rewrites *rewrites, int64_t revision);
 /* Returns true if this change of the key must not cause a run. is_own: this node has made it. */
 bool rewrites_add(struct rewrites *rewrites, struct bytes key, int64_t revision, bool is_own);
-/* A key that has been rewritten in the last several runs; size 0: there is none. Lent until the next call. */
+/* Whether this node keeps changing files during its runs, even if their names differ each time. */
+bool rewrites_are_habit(const struct rewrites *rewrites);
+/* A key that is being ignored, and has changed with the latest run; size 0: there is none. Lent until the next call. */
 struct bytes rewrites_find(const struct rewrites *rewrites);
 void rewrites_fini(struct rewrites *rewrites);

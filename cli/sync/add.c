@@ -11,8 +11,8 @@
 #include "cli/sync/unit.h"
 #include "cli/sync/warnings.h"
 #include "client/local/except.h"
+#include "client/local/suspect.h"
 #include "client/node/setup_node.h"
-#include "client/reload/suspect.h"
 #include "client/terminal/question.h"
 #include "sync/policy/guards.h"
 

@@ -12,7 +12,7 @@
 #include "cli/sync/list.h"
 #include "cli/sync/unit.h"
 #include "cli/sync/warnings.h"
-#include "client/reload/suspect.h"
+#include "client/local/suspect.h"
 
 enum err import_read(const char *path, struct arena *arena, struct synced_list *ret_list, struct problem *ret_problem)
 {

@@ -7,7 +7,7 @@
 
 enum { IMPORT_BYTES_MAX = 128 << 10 /* a setup file must have room for it */ };
 
-/* Reads and validates an exported list, whose values count as new: client/reload/suspect.h. "-" is standard input. */
+/* Reads and validates an exported list, whose values count as new: client/local/suspect.h. "-" is standard input. */
 enum err import_read(const char *path, struct arena *arena, struct synced_list *ret_list,
                      struct problem *ret_problem) MUST_USE;
 /* Writes the entries and enables the service, as --root, --dry-run and --yes say. Prints its errors, and the paths with

@@ -15,24 +15,32 @@
 #include "base/map.h"
 #include "base/mount_table.h"
 #include "cli/common/command.h"
+#include "client/local/suspect.h"
 #include "client/reload/reload.h"
 #include "client/reload/run.h"
-#include "client/reload/suspect.h"
+#include "client/reload/unit.h"
 #include "sync/source/hosts.h"
+
+static bool warn_finds_unit(const char *name, struct arena *arena)
+{
+	const struct shell_job job = {.words = SYSTEMCTL("show", "-P", "LoadState", "--", name), .has_answer = true};
+	return strcmp(shell_run(&job, arena).answer, "loaded\n") == 0;
+}
+
+static bool warn_finds_command(const char *name, struct arena *arena)
+{
+	const char *command =
+	    arena_format(arena, "found=$(command -v -- '%s') && case $found in /*) test -x \"$found\"; esac", name);
+	return shell_run(&(struct shell_job){.command = command}, arena).failure == NULL;
+}
 
 /* For a command, only its first word is looked up, and only if the shell would not have to expand that word. */
 static void warn_of_reload(const char *reload, struct arena *arena)
 {
 	bool is_unit = reload_is_unit(reload);
 	const char *name = arena_dup_string(arena, bytes_of(reload, strcspn(reload, " ;&|<>")));
-	const char *command = is_unit
-	                          ? arena_format(arena, "test \"$(systemctl show -P LoadState -- %s)\" = loaded", name)
-	                          : arena_format(arena,
-	                                         "PATH=$PATH:/usr/sbin:/sbin; found=$(command -v -- '%s') && "
-	                                         "case $found in /*) test -x \"$found\"; esac",
-	                                         name);
 	if (name[0] != '\0' && strpbrk(name, "'\"\\$`=(~*?[") == NULL &&
-	    shell_run(&(struct shell_job){.command = command}, arena).failure != NULL)
+	    !(is_unit ? warn_finds_unit(name, arena) : warn_finds_command(name, arena)))
 		command_fail(EXIT_OK,
 		             "warning: the %s %s was not found on this machine, so every reload will fail; install it, "
 		             "or run 'etcfs sync add' again with a different --reload",

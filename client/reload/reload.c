@@ -2,183 +2,42 @@
 #include "client/reload/reload.h"
 
 #include <fnmatch.h>
-#include <inttypes.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/param.h>
+#include <unistd.h>
 
-#include "base/cgroup.h"
 #include "base/clock.h"
+#include "client/reload/job.h"
 
-enum { RELOAD_IDLE_SECONDS = 1, RELOAD_TICK_US = 4000 /* by which the timestamp of a file can be early */ };
+enum { RELOAD_TICK_US = 4000 /* by which the timestamp of a file can be early */, RELOAD_POLL_MS = 250 };
 
-#define RELOAD_EXITED " exited after its reload" /* as in reload_unit.sh */
+/* ---- questions ---- */
 
-static const char reload_unit_script[] =
-#include "client/reload/reload_unit.inc"
-    ;
-
-bool reload_is_unit(const char *reload)
+static bool reload_is_declared_standby(const struct synced *synced)
 {
-	return reload[strspn(reload, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:_.@-\\")] == '\0';
+	AUTO_ARENA struct arena arena = {0};
+	const struct shell_job job = {.command = synced->stopped_if, .seconds = UNIT_QUICK_SECONDS};
+	return synced->stopped_if != NULL && shell_run(&job, &arena).failure == NULL;
 }
 
-/* The values of --reload that name one unit. People also spell the command out, and that needs the same care. */
-static const struct reload_form {
-	const char *prefix, *verb;
-	const char *standby_verb; /* for a verb that would start a stopped unit, one that does not; otherwise NULL */
-	bool restarts_failed;
-} reload_forms[] = {
-    {"", "try-reload-or-restart --", NULL, true},
-    {"systemctl restart ", "restart --", "try-restart --", true},
-    {"systemctl reload-or-restart ", "reload-or-restart --", "try-reload-or-restart --", true},
-    {"systemctl reload ", "reload", NULL, false},
-    {"systemctl try-restart ", "try-restart", NULL, false},
-    {"systemctl try-reload-or-restart ", "try-reload-or-restart", NULL, false},
-};
-
-struct reload_unit {
-	const char *name; /* NULL: the value is another command */
-	const struct reload_form *form;
-	bool is_standby, has_exited, never_restarts;
-	bool only_revives;
-};
-
-static struct reload_unit reload_parse(const char *reload)
-{
-	for (size_t at = 0; at < sizeof reload_forms / sizeof *reload_forms; at++) {
-		size_t size = strlen(reload_forms[at].prefix);
-		if (strncmp(reload, reload_forms[at].prefix, size) == 0 && reload_is_unit(reload + size))
-			return (struct reload_unit){.name = reload + size, .form = &reload_forms[at]};
-	}
-	return (struct reload_unit){0};
-}
-
-static const char *reload_script_of_unit(struct reload_unit unit, struct arena *arena)
-{
-	const struct reload_form *form = unit.form;
-	return arena_format(
-	    arena, "verb='%s' unit='%s' idle=%d may_start=%s has_exited=%s never_restarts=%s only_revives=%s\n%s",
-	    unit.is_standby && form->standby_verb != NULL ? form->standby_verb : form->verb, unit.name,
-	    RELOAD_IDLE_SECONDS, form->restarts_failed && !unit.is_standby ? "yes" : "", unit.has_exited ? "yes" : "",
-	    unit.never_restarts ? "yes" : "", unit.only_revives ? "yes" : "", reload_unit_script);
-}
-
-const char *reload_script(const char *reload, struct arena *arena)
-{
-	const struct reload_unit unit = reload_parse(reload);
-	return unit.name != NULL ? reload_script_of_unit(unit, arena) : reload;
-}
-
-static const struct reload_form reload_leave = {.verb = "", .restarts_failed = true};
-
-static bool reload_reports_exit(const struct shell_result *result, const char *unit, struct arena *arena)
-{
-	const char *report = arena_format(arena, "%s" RELOAD_EXITED ": see journalctl -u %s", unit, unit);
-	return result->output != NULL && strstr(result->output, report) != NULL;
-}
-
-struct shell_result reload_run_service(const struct local_service *service, struct service_reload *reload,
-                                       struct arena *arena)
-{
-	static const struct reload_form restart = {.verb = "try-restart --", .restarts_failed = true};
-	struct reload_unit unit = reload_parse(arena_format(arena, "%s.service", service->name));
-	unit.never_restarts = !service->restarts;
-	unit.has_exited = reload->has_exited;
-	if ((service->restarts || reload->may_be_fresh) && services_started_with(service->name, reload->digest))
-		unit.form = &reload_leave;
-	else if (service->restarts)
-		unit.form = &restart;
-	if (unit.form != &reload_leave) /* The record must not stand for the files that the service reads next. */
-		services_forget_start(service->name);
-	const struct shell_job job = {
-	    .name = arena_format(arena, "the %s of %s", service->restarts ? "restart" : "reload", service->name),
-	    .command = reload_script_of_unit(unit, arena)};
-	const struct shell_result result = shell_run(&job, arena);
-	reload->has_exited =
-	    result.failure != NULL && (reload->has_exited || reload_reports_exit(&result, unit.name, arena));
-	return result;
-}
-
-bool reload_revive(const char *reload, struct arena *arena)
-{
-	struct reload_unit unit = reload_parse(reload);
-	if (unit.name == NULL || !unit.form->restarts_failed)
-		return false;
-	unit.form = &reload_leave;
-	unit.only_revives = true;
-	return shell_run(&(struct shell_job){.command = reload_script_of_unit(unit, arena)}, arena).failure == NULL;
-}
-
-static const char reload_loop_script[] =
-    "show() { timeout 2 systemctl show -P \"$1\" -- \"$unit\" 2>/dev/null; }\n"
-    "[ \"$(show SubState)\" = auto-restart ] && [ \"$(show Result)\" != success ] || exit 0\n"
-    "printf '%s keeps failing: see journalctl -u %s' \"$unit\" \"$unit\"; exit 1";
-
-const char *reload_find_loop(const char *reload, struct arena *arena)
-{
-	const struct reload_unit unit = reload_parse(reload);
-	if (unit.name == NULL)
-		return NULL;
-	const char *script = arena_format(arena, "unit='%s'\n%s", unit.name, reload_loop_script);
-	const struct shell_result result = shell_run(&(struct shell_job){.command = script}, arena);
-	return result.output != NULL && strstr(result.output, " keeps failing") != NULL ? result.output : NULL;
-}
-
-/* A unit that has crashed is `failed`, or has a Result. But a unit is also inactive while it waits for its turn or for
- * a trigger, after a single run, and after one of its dependencies has failed. */
-static const char reload_stopped_script[] =
-    "show() { timeout 2 systemctl show -P \"$1\" -- \"$unit\"; }\n"
-    "[ \"$(show ActiveState)\" = inactive ] && [ \"$(show Result)\" = success ] || exit\n"
-    "case $(show LoadState) in loaded | masked) ;; *) exit 1 ;; esac\n"
-    "[ -z \"$(show Job)$(show TriggeredBy)\" ] || exit\n"
-    "[ \"$(show Type) $(show RemainAfterExit)\" != 'oneshot no' ] || exit\n"
-    "needs=$(show Requires; show Requisite; show BindsTo)\n"
-    "[ -z \"$needs\" ] || ! timeout 2 systemctl is-failed --quiet -- $needs";
-
-/* The unit that this value reloads without starting it. NULL: it is another command, or it would start the unit. */
-static const char *reload_find_unit(const char *reload)
-{
-	const struct reload_unit unit = reload_parse(reload);
-	return unit.name != NULL && unit.form->standby_verb == NULL ? unit.name : NULL;
-}
-
-static bool reload_unit_is_stopped(const char *unit, struct arena *arena)
-{
-	const struct shell_job job = {.command = arena_format(arena, "unit='%s'\n%s", unit, reload_stopped_script)};
-	return shell_run(&job, arena).failure == NULL;
-}
-
-/* The command can run in every round, so it has a short time limit. Otherwise it could delay a revocation. */
-static bool reload_condition_holds(const char *command, struct arena *arena)
-{
-	const char *script = arena_format(arena, "timeout -s KILL 2 sh -c %s", synced_quote(command, arena));
-	return shell_run(&(struct shell_job){.command = script}, arena).failure == NULL;
-}
-
+/* A reload that would start its unit says nothing about a standby. */
 bool reload_is_stopped(const struct synced *synced)
 {
 	AUTO_ARENA struct arena arena = {0};
 	if (synced->stopped_if != NULL)
-		return reload_condition_holds(synced->stopped_if, &arena);
+		return reload_is_declared_standby(synced);
 	bool has_unit = false;
 	for (size_t at = 0; at < synced->reloads.count; at++) {
-		const char *unit = reload_find_unit(synced->reloads.words[at]);
-		if (unit != NULL && !reload_unit_is_stopped(unit, &arena))
+		const struct reload_target target = job_parse(synced->reloads.words[at]);
+		if (target.unit == NULL || target.request.starts_stopped)
+			continue;
+		const struct unit unit = unit_peek(target.unit, &arena);
+		if (!policy_unit_is_stopped(&unit))
 			return false;
-		has_unit |= unit != NULL;
+		has_unit = true;
 	}
 	return has_unit;
-}
-
-bool reload_revive_all(const struct synced *synced)
-{
-	AUTO_ARENA struct arena arena = {0};
-	bool has_revived = false;
-	if (synced->stopped_if != NULL && reload_condition_holds(synced->stopped_if, &arena))
-		return false;
-	for (size_t at = 0; at < synced->reloads.count; at++)
-		has_revived |= reload_revive(synced->reloads.words[at], &arena);
-	return has_revived;
 }
 
 bool reload_has_stopped_since(const struct synced *synced, int64_t changed_ns)
@@ -186,14 +45,8 @@ bool reload_has_stopped_since(const struct synced *synced, int64_t changed_ns)
 	AUTO_ARENA struct arena arena = {0};
 	int64_t since_us = ((int64_t)clock_steady_ns() - (clock_wall_ns() - changed_ns)) / 1000 + RELOAD_TICK_US;
 	for (size_t at = 0; at < synced->reloads.count; at++) {
-		const char *unit = reload_parse(synced->reloads.words[at]).name;
-		if (unit == NULL)
-			continue;
-		const char *script = arena_format(
-		    &arena,
-		    "! [ \"$(timeout 2 systemctl show -P InactiveEnterTimestampMonotonic -- '%s')\" -gt %" PRId64 " ]",
-		    unit, MAX(since_us, 0));
-		if (shell_run(&(struct shell_job){.command = script}, &arena).failure != NULL)
+		const char *unit = job_parse(synced->reloads.words[at]).unit;
+		if (unit != NULL && unit_peek(unit, &arena).stopped_us > (uint64_t)MAX(since_us, 0))
 			return true;
 	}
 	return false;
@@ -203,89 +56,158 @@ bool reload_keeps_running(const struct synced *synced)
 {
 	AUTO_ARENA struct arena arena = {0};
 	for (size_t at = 0; at < synced->reloads.count; at++) {
-		const struct reload_unit unit = reload_parse(synced->reloads.words[at]);
-		if (unit.name != NULL && strstr(unit.form->verb, "reload") != NULL &&
-		    reload_condition_holds(
-		        arena_format(&arena, "[ \"$(systemctl show -P CanReload -- '%s')\" = yes ]", unit.name),
-		        &arena))
+		const struct reload_target target = job_parse(synced->reloads.words[at]);
+		if (target.unit != NULL && target.request.verb != VERB_RESTART &&
+		    unit_peek(target.unit, &arena).can_reload)
 			return true;
 	}
 	return false;
 }
 
-bool reload_has_process(const char *reload, const uint32_t *pids, size_t count)
+const char *reload_find_busy(const struct synced *synced)
 {
-	AUTO_ARENA struct arena arena = {0};
-	const char *unit = reload_parse(reload).name, *cgroups = "";
-	if (unit == NULL || count == 0)
-		return false;
-	for (size_t at = 0; at < count; at++)
-		cgroups = arena_format(
-		    &arena, "%s %s", cgroups,
-		    synced_quote(arena_format(&arena, "%.300s/", cgroup_of_process(pids[at], &arena)), &arena));
-	const char *script =
-	    arena_format(&arena,
-	                 "unit='%s'; show() { timeout 2 systemctl show -P \"$@\"; }\n"
-	                 "for own in $(show ControlGroup -- \"$unit\" $(show PropagatesReloadTo -- \"$unit\")); do\n"
-	                 "  for cgroup in%s; do case $cgroup in \"$own\"/*) exit 0 ;; esac; done\n"
-	                 "done; exit 1",
-	                 unit, cgroups);
-	return shell_run(&(struct shell_job){.command = script}, &arena).failure == NULL;
+	for (size_t at = 0; at < synced->reloads.count; at++) {
+		const char *unit = job_parse(synced->reloads.words[at]).unit;
+		if (unit != NULL && job_must_wait(unit))
+			return unit;
+	}
+	return NULL;
+}
+
+const char *reload_find_loop(const struct synced *synced, struct arena *arena)
+{
+	const char *loop = NULL;
+	for (size_t at = 0; at < synced->reloads.count && loop == NULL; at++) {
+		const char *unit = job_parse(synced->reloads.words[at]).unit;
+		loop = unit != NULL ? job_find_loop(unit, arena) : NULL;
+	}
+	return loop;
 }
 
 /* The pattern includes system.conf and system.control, which daemon-reload reads, too. */
-static bool reload_has_units(const struct synced *synced)
+static bool reload_has_unit_files(const struct synced *synced)
 {
 	return strcmp(synced->path, "/etc/systemd") == 0 || fnmatch("/etc/systemd/system*", synced->path, 0) == 0;
 }
 
 unsigned reload_count(const struct synced *synced)
 {
-	return (unsigned)reload_has_units(synced) + (unsigned)synced->reloads.count;
+	return (unsigned)reload_has_unit_files(synced) + (unsigned)synced->reloads.count;
 }
 
-static void reload_run_one(const char *name, const char *script, struct shell_result *result, struct arena *arena)
+/* ---- reloading ---- */
+
+static bool reload_list_has(const char *list, const char *unit, struct arena *arena)
 {
-	const struct shell_job job = {.name = arena_format(arena, "the reload '%s'", name), .command = script};
-	shell_run_next(&job, result, arena);
+	return list != NULL && strstr(list, arena_format(arena, " %s ", unit)) != NULL;
 }
 
-static void reload_run_unit(const struct synced *synced, const char *reload, const char **exited_units,
-                            struct shell_result *result, struct arena *arena)
+static void reload_list_add(const char **list, const char *unit, struct arena *arena)
 {
-	struct reload_unit unit = reload_parse(reload);
-	const char *word = arena_format(arena, " %s ", unit.name);
-	unit.has_exited = *exited_units != NULL && strstr(*exited_units, word) != NULL;
-	/* `systemctl reload` fails on a standby, although its service will read the files when it starts. */
-	if (!unit.form->restarts_failed && !unit.has_exited && reload_unit_is_stopped(unit.name, arena))
-		return;
-	unit.is_standby = synced->stopped_if != NULL && reload_condition_holds(synced->stopped_if, arena);
-	reload_run_one(reload, reload_script_of_unit(unit, arena), result, arena);
-	if (!unit.has_exited && reload_reports_exit(result, unit.name, arena))
-		*exited_units = arena_format(arena, "%s%s", *exited_units ?: "", word);
+	if (!reload_list_has(*list, unit, arena))
+		*list = arena_format(arena, "%s %s ", *list ?: "", unit);
 }
 
-struct shell_result reload_run(const struct synced *synced, const char **exited_units, struct arena *arena)
+static const char *reload_name(const char *reload, struct arena *arena)
 {
-	struct shell_result result = {0};
-	if (reload_has_units(synced)) /* sd_booted(3): without a running systemd, there is nothing to reload */
-		reload_run_one("systemctl daemon-reload", "systemctl daemon-reload || [ ! -d /run/systemd/system ]",
-		               &result, arena);
+	return arena_format(arena, "the reload '%s'", reload);
+}
+
+static struct job_result reload_of_shell(struct shell_result shell)
+{
+	return (struct job_result){.status = shell.failure != NULL ? JOB_FAILED : JOB_DONE, .shell = shell};
+}
+
+static void reload_add(struct reload_result *all, const struct job_result *next, const char *unit,
+                       struct reload_memory *memory, struct arena *arena)
+{
+	shell_append(&all->shell, &next->shell, arena);
+	all->must_repeat |= next->status == JOB_FAILED || next->status == JOB_EXITED;
+	all->idle_ms = next->idle_ms;
+	if (next->status == JOB_EXITED)
+		reload_list_add(&memory->exited, unit, arena);
+	if (next->status == JOB_PENDING || next->status == JOB_STUCK)
+		reload_list_add(&memory->pending, unit, arena);
+}
+
+static struct reload_result reload_end(struct reload_result all, struct reload_memory *memory)
+{
+	if (all.must_repeat)
+		memory->pending = NULL;
+	else if (memory->pending == NULL)
+		memory->exited = NULL;
+	return all;
+}
+
+/* sd_booted(3): without a running systemd, there is nothing to reload. */
+static struct job_result reload_unit_files(struct arena *arena)
+{
+	const struct shell_job job = {.name = reload_name("systemctl daemon-reload", arena),
+	                              .words = SYSTEMCTL("daemon-reload")};
+	const struct shell_result result = shell_run(&job, arena);
+	return reload_of_shell(access("/run/systemd/system", F_OK) == 0 ? result : (struct shell_result){0});
+}
+
+/* The caller has waited for busy units, but an earlier reload of the same path can make one busy again. */
+static struct job_result reload_one(const struct synced *synced, const char *reload, const char *exited,
+                                    struct arena *arena)
+{
+	const char *name = reload_name(reload, arena);
+	struct reload_target target = job_parse(reload);
+	if (target.unit == NULL)
+		return reload_of_shell(shell_run(&(struct shell_job){.name = name, .command = reload}, arena));
+	target.request.has_exited = reload_list_has(exited, target.unit, arena);
+	if (reload_is_declared_standby(synced))
+		target.request.starts_stopped = target.request.starts_failed = false;
+	uint64_t until_ms = clock_steady_ms() + RELOAD_RELOAD_MS_MAX;
+	for (; clock_steady_ms() < until_ms; poll(NULL, 0, RELOAD_POLL_MS)) {
+		const struct job_result result = job_run(&target, name, arena);
+		if (result.status != JOB_DEFERRED)
+			return result;
+	}
+	const char *failure = arena_format(arena, "%s timed out while it waited for %s", name, target.unit);
+	return reload_of_shell((struct shell_result){.failure = failure, .timed_out = true});
+}
+
+struct reload_result reload_run(const struct synced *synced, struct reload_memory *memory, struct arena *arena)
+{
+	struct reload_result all = {0};
+	memory->pending = NULL;
+	if (reload_has_unit_files(synced)) {
+		const struct job_result result = reload_unit_files(arena);
+		reload_add(&all, &result, "", memory, arena);
+	}
 	for (size_t at = 0; at < synced->reloads.count; at++) {
 		const char *reload = synced->reloads.words[at];
-		if (reload_parse(reload).name != NULL)
-			reload_run_unit(synced, reload, exited_units, &result, arena);
-		else
-			reload_run_one(reload, reload, &result, arena);
+		const struct job_result result = reload_one(synced, reload, memory->exited, arena);
+		reload_add(&all, &result, job_parse(reload).unit, memory, arena);
 	}
-	if (result.failure == NULL)
-		*exited_units = NULL;
-	return result;
+	return reload_end(all, memory);
 }
 
-int64_t reload_idle_ns(const struct synced *synced)
+struct reload_result reload_resume(const struct synced *synced, struct reload_memory *memory, struct arena *arena)
 {
-	const char *last = synced->reloads.count != 0 ? synced->reloads.words[synced->reloads.count - 1] : NULL;
-	bool is_unit = last != NULL && reload_parse(last).name != NULL;
-	return is_unit ? RELOAD_IDLE_SECONDS * (int64_t)CLOCK_NS_PER_S : 0;
+	struct reload_result all = {0};
+	const char *pending = memory->pending;
+	memory->pending = NULL;
+	for (size_t at = 0; at < synced->reloads.count; at++) {
+		const char *reload = synced->reloads.words[at], *unit = job_parse(reload).unit;
+		if (unit == NULL || !reload_list_has(pending, unit, arena))
+			continue;
+		const struct job_result result = job_resume(unit, reload_name(reload, arena), arena);
+		reload_add(&all, &result, unit, memory, arena);
+	}
+	return reload_end(all, memory);
+}
+
+bool reload_revive_all(const struct synced *synced)
+{
+	bool has_revived = false;
+	if (reload_is_declared_standby(synced))
+		return false;
+	for (size_t at = 0; at < synced->reloads.count; at++) {
+		const struct reload_target target = job_parse(synced->reloads.words[at]);
+		has_revived |= job_revive(&target);
+	}
+	return has_revived;
 }

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/param.h>
 #include <sys/pidfd.h>
 #include <sys/prctl.h>
@@ -16,15 +17,18 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "client/reload/capture.h"
 #include "client/terminal/signals.h"
 
 enum {
 	SHELL_NOT_STARTED = 126, /* as in shells */
-	SHELL_POLL_MS = 20,      /* where pidfd_open(2) is not available */
+	SHELL_ANSWER_BYTES_MAX = 16 << 20,
+	SHELL_POLL_MS = 20, /* where pidfd_open(2) is not available */
 };
 
-static _Noreturn void shell_become(const struct shell_job *job, const struct capture *capture, struct arena *arena)
+static _Noreturn void shell_become(const struct shell_job *job, const struct capture *capture, int answer,
+                                   struct arena *arena)
 {
 	/* sd_booted(3). Without a PATH, the default below applies, which has the same directories as systemd's. */
 	if (job->is_like_unit && access("/run/systemd/system", F_OK) == 0 && (clearenv() != 0 || chdir("/") != 0))
@@ -42,7 +46,7 @@ static _Noreturn void shell_become(const struct shell_job *job, const struct cap
 		dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
 		dup2(capture->writer, STDERR_FILENO);
 	}
-	dup2(STDERR_FILENO, STDOUT_FILENO);
+	dup2(job->has_answer ? answer : STDERR_FILENO, STDOUT_FILENO);
 	if (job->preview_count != 0 && !preview_enter(job->previews, job->preview_count)) {
 		dprintf(STDERR_FILENO,
 		        "etcfs: cannot run the check against the new files: %s; this requires overlayfs, and either "
@@ -52,9 +56,17 @@ static _Noreturn void shell_become(const struct shell_job *job, const struct cap
 	}
 	if (job->function != NULL)
 		_exit(job->function(job->argument) ? 0 : 1);
-	execl("/bin/sh", "sh", "-c", job->command, (char *)NULL);
-	dprintf(STDERR_FILENO, "etcfs: /bin/sh: %s\n", strerror(errno));
+	if (job->words != NULL)
+		execvp(job->words[0], (char *const *)job->words);
+	else
+		execl("/bin/sh", "sh", "-c", job->command, (char *)NULL);
+	dprintf(STDERR_FILENO, "etcfs: %s: %s\n", job->words != NULL ? job->words[0] : "/bin/sh", strerror(errno));
 	_exit(SHELL_NOT_STARTED);
+}
+
+static unsigned shell_seconds(const struct shell_job *job)
+{
+	return job->seconds != 0 ? job->seconds : SHELL_SECONDS_MAX;
 }
 
 static bool shell_is_running(pid_t child)
@@ -68,7 +80,7 @@ static bool shell_follow(const struct shell_job *job, pid_t child, struct captur
 {
 	int end = pidfd_open(child, 0);
 	struct pollfd events[] = {{.fd = end, .events = POLLIN}, {.fd = capture->reader, .events = POLLIN}};
-	uint64_t now_ms = clock_steady_ms(), deadline_ms = now_ms + (uint64_t)SHELL_SECONDS_MAX * CLOCK_MS_PER_S;
+	uint64_t now_ms = clock_steady_ms(), deadline_ms = now_ms + (uint64_t)shell_seconds(job) * CLOCK_MS_PER_S;
 	uint64_t wake_ms = job->waiting != NULL ? now_ms + SHELL_WAITING_MS : deadline_ms;
 	for (; now_ms < deadline_ms && shell_is_running(child); now_ms = clock_steady_ms()) {
 		if (job->waiting != NULL && now_ms >= wake_ms) {
@@ -105,31 +117,48 @@ static const char *shell_wait(pid_t child, struct arena *arena)
 	return status != 0 ? arena_format(arena, "exited with status %d", WEXITSTATUS(status)) : NULL;
 }
 
+static const char *shell_read_answer(int answer, struct arena *arena)
+{
+	size_t size = (size_t)MIN(MAX(lseek(answer, 0, SEEK_END), 0), SHELL_ANSWER_BYTES_MAX);
+	char *text = arena_zero(arena, size + 1, 1);
+	return pread(answer, text, size, 0) >= 0 ? text : "";
+}
+
 struct shell_result shell_run(const struct shell_job *job, struct arena *arena)
 {
-	check((job->command == NULL) != (job->function == NULL));
+	check((job->command != NULL) + (job->words != NULL) + (job->function != NULL) == 1);
+	AUTO_FD int answer = job->has_answer ? memfd_create("answer", MFD_CLOEXEC) : -1;
 	struct capture capture;
 	fflush(NULL);
-	bool captures = !job->is_attended && capture_open(&capture);
-	pid_t child = captures || job->is_attended ? fork() : -1;
+	bool is_ready = !job->has_answer || answer >= 0;
+	bool captures = is_ready && !job->is_attended && capture_open(&capture);
+	pid_t child = captures || (is_ready && job->is_attended) ? fork() : -1;
 	if (child == 0)
-		shell_become(job, captures ? &capture : NULL, arena);
+		shell_become(job, captures ? &capture : NULL, answer, arena);
 	bool timed_out = child > 0 && captures && !shell_follow(job, child, &capture);
 	const char *failure =
 	    child > 0 ? shell_wait(child, arena) : arena_format(arena, "could not be started: %s", strerror(errno));
 	const char *output = captures ? capture_close(&capture, arena) : NULL;
+	struct shell_result result = {.answer = job->has_answer ? shell_read_answer(answer, arena) : NULL,
+	                              .timed_out = timed_out};
 	if (timed_out)
-		failure = arena_format(arena, "timed out after %d s", SHELL_SECONDS_MAX);
-	if (failure == NULL)
-		return (struct shell_result){0};
-	return (struct shell_result){
-	    .failure = shell_join(job->name, " ", failure, arena), .output = output, .timed_out = timed_out};
+		failure = arena_format(arena, "timed out after %u s", shell_seconds(job));
+	if (failure != NULL) {
+		result.failure = shell_join(job->name, " ", failure, arena);
+		result.output = output;
+	}
+	return result;
+}
+
+void shell_append(struct shell_result *all, const struct shell_result *next, struct arena *arena)
+{
+	all->failure = shell_join(all->failure, ", and ", next->failure, arena);
+	all->output = shell_join(all->output, "\n", next->output, arena);
+	all->timed_out |= next->timed_out;
 }
 
 void shell_run_next(const struct shell_job *job, struct shell_result *all, struct arena *arena)
 {
-	struct shell_result next = shell_run(job, arena);
-	all->failure = shell_join(all->failure, ", and ", next.failure, arena);
-	all->output = shell_join(all->output, "\n", next.output, arena);
-	all->timed_out |= next.timed_out;
+	const struct shell_result next = shell_run(job, arena);
+	shell_append(all, &next, arena);
 }

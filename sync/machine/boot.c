@@ -7,8 +7,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "client/local/synced.h"
-#include "client/reload/run.h"
+#include "client/reload/unit.h"
 
 enum { BOOT_CGROUP_BYTES = 4096, BOOT_US_PER_MS = 1000 };
 
@@ -55,11 +54,11 @@ struct starter boot_find_starter(pid_t process)
 
 /* ---- systemctl ---- */
 
-/* Returns its output, which shell_run() keeps only if the command fails. */
-static const char *boot_ask(const char *arguments, struct arena *arena)
+/* Returns its output, whatever its exit status. */
+static const char *boot_ask(const char *const *words, struct arena *arena)
 {
-	const char *command = arena_format(arena, "timeout 2 systemctl %s 2>/dev/null; exit 1", arguments);
-	return shell_run(&(struct shell_job){.command = command}, arena).output ?: "";
+	const struct shell_job job = {.words = words, .seconds = UNIT_QUICK_SECONDS, .has_answer = true};
+	return shell_run(&job, arena).answer;
 }
 
 uint64_t boot_ended_ms(void)
@@ -67,15 +66,16 @@ uint64_t boot_ended_ms(void)
 	AUTO_ARENA struct arena arena = {0};
 	if (!boot_has_systemd())
 		return 0;
-	const char *state = boot_ask("is-system-running", &arena);
+	const char *state = boot_ask(SYSTEMCTL("is-system-running"), &arena);
 	if (state[0] == '\0' || strstr(state, "initializing") != NULL || strstr(state, "starting") != NULL)
 		return UINT64_MAX;
-	return strtoull(boot_ask("show --value -p FinishTimestampMonotonic", &arena), NULL, 10) / BOOT_US_PER_MS;
+	return strtoull(boot_ask(SYSTEMCTL("show", "--value", "-p", "FinishTimestampMonotonic"), &arena), NULL, 10) /
+	       BOOT_US_PER_MS;
 }
 
 bool boot_is_independent(const char *unit)
 {
 	AUTO_ARENA struct arena arena = {0};
-	const char *arguments = arena_format(&arena, "show --value -p TriggeredBy -- %s", synced_quote(unit, &arena));
-	return strcmp(unit, "etcfs-sync.service") == 0 || strstr(boot_ask(arguments, &arena), ".timer") != NULL;
+	const char *const *words = SYSTEMCTL("show", "--value", "-p", "TriggeredBy", "--", unit);
+	return strcmp(unit, "etcfs-sync.service") == 0 || strstr(boot_ask(words, &arena), ".timer") != NULL;
 }

@@ -297,6 +297,8 @@ CAUSE(AWAITS_STAGE, "awaits-stage", WAIT, WHEN_FIXED, PUSH | PULL | REVOCATION, 
       "it has changed in the cluster, but the rollout has not reached this machine yet")
 CAUSE(BOOTING, "booting", WAIT, BY_ITSELF, PUSH | PULL | REVOCATION, "Wait for the service to start.",
       "the machine is booting, and its service may not have started yet: {failure}")
+CAUSE(AWAITS_UNIT, "awaits-unit", WAIT, BY_ITSELF, PUSH | PULL | REVOCATION, "Wait for systemd to finish.",
+      "the files were updated, and systemd is still starting, stopping or reloading {unit}")
 CAUSE(AWAITS_PATH, "awaits-other-path", WAIT, BY_ITSELF, PUSH, "Wait for the other path's change.",
       "the check may need a change to another path that has not been applied here yet: {failure}")
 CAUSE(PAUSED, "paused", WAIT, WHEN_FIXED, PUSH | PULL | REVOCATION, "Run 'etcfs sync resume'.",

@@ -2,6 +2,7 @@
 /* All that sync remembers about one path between rounds. sync/state/state_file.h loads and saves it. */
 #pragma once
 
+#include "client/reload/reload.h"
 #include "sync/policy/accounts_table.h"
 #include "sync/policy/generated.h"
 
@@ -83,7 +84,7 @@ struct state {
 	const char *own_lines; /* of /etc/hosts, when it last had any names; NULL: none */
 
 	bool reload_is_due;
-	const char *exited_units; /* see reload_run() */
+	struct reload_memory units;
 	struct reload_run reload;
 	struct verification verification;
 	struct outage_edits outage;
@@ -93,6 +94,12 @@ struct state {
 	size_t size;          /* of the file */
 	const char *spares;   /* for saving it on a full disk (sync/machine/spare.h); NULL: none may be used */
 };
+
+/* The service may not have the local files yet: its reload is due, or systemd is still working on it. */
+static inline bool state_awaits_reload(const struct state *state)
+{
+	return state->reload_is_due || state->units.pending != NULL;
+}
 
 /* The state of a path that was never synced. */
 static inline struct state state_empty(struct arena *arena)

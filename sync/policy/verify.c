@@ -289,7 +289,7 @@ static bool verify_awaits_start(const struct state *state, const struct probe_re
 {
 	const struct verification *verification = &state->verification;
 	return verification->phase == VERIFY_TESTING && verification->reboots == 1 && state->ready_by_ms != 0 &&
-	       !verification->was_failing && !state->reload_is_due && !result->has_lost_contact;
+	       !verification->was_failing && !state_awaits_reload(state) && !result->has_lost_contact;
 }
 
 /* A local edit is already on the disk during the baseline, and a service may read it without a reload. So only the
@@ -363,7 +363,7 @@ void verify_resume(const struct policy *policy)
 		verify_accept(policy, VERIFY_FAILING);
 	if (policy->synced->tests.count == 0) {
 		verify_forget_change(policy->names);
-		bool was_failing = policy->state->verification.was_failing && policy->state->reload_is_due;
+		bool was_failing = policy->state->verification.was_failing && state_awaits_reload(policy->state);
 		policy->state->verification = (struct verification){.was_failing = was_failing};
 	}
 }
@@ -485,7 +485,7 @@ bool verify_includes(const struct policy *policy, const struct name *name, enum 
 
 void verify_note_reload(struct state *state, struct cause trouble_before)
 {
-	state->verification.was_failing |= state->reload_is_due && trouble_before.code == CAUSE_RELOAD_FAILED;
+	state->verification.was_failing |= state_awaits_reload(state) && trouble_before.code == CAUSE_RELOAD_FAILED;
 }
 
 void verify_begin_change(const struct policy *policy, enum side from, struct cause trouble_before)
@@ -587,7 +587,7 @@ struct probe_job verify_next_job(const struct state *state, const char *reload_f
 	job.may_be_slow = (job.kind == PROBE_CHANGE || job.kind == PROBE_ONCE) && !verification->was_failing;
 	if (verification->swap != SWAP_NONE)
 		job.kind = PROBE_NONE;
-	if (!state->reload_is_due || job.kind == PROBE_BASELINE)
+	if (!state_awaits_reload(state) || job.kind == PROBE_BASELINE)
 		return job;
 	if (state->trouble.code != CAUSE_RELOAD_FAILED && !cause_is(state->trouble, CLASS_CHECK))
 		job.kind = PROBE_NONE;

@@ -2,6 +2,7 @@
 /* Runs the checks and the reloads of a path. */
 #include "sync/round/phases.h"
 
+#include <poll.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -10,6 +11,11 @@
 #include "client/reload/reload.h"
 #include "sync/policy/trial.h"
 #include "sync/source/files.h"
+
+enum { COMMANDS_POLL_MS = 250 };
+
+/* The service looks at a pending job about once a second. */
+#define COMMANDS_PENDING_NS (2 * (int64_t)CLOCK_NS_PER_S)
 
 enum err commands_confirm_options(const struct round *round, struct problem *ret_problem)
 {
@@ -111,7 +117,7 @@ enum err commands_check(struct round *round, enum step step, struct problem *ret
 /* Whether the service is stopped on purpose. Finding that out runs a command, so it is done once in a round at most. */
 static bool commands_find_stopped(struct round *round)
 {
-	if (round->state.exited_units != NULL && round->synced->stopped_if == NULL)
+	if (round->state.units.exited != NULL && round->synced->stopped_if == NULL)
 		return false;
 	if (round->service == SERVICE_UNKNOWN)
 		round->service = reload_is_stopped(round->synced) ? SERVICE_STOPPED : SERVICE_EXPECTED;
@@ -180,10 +186,47 @@ static bool commands_is_being_saved(const struct name *name)
 	       name_age_ms(name, clock_steady_ms()) < SETTLE_MS;
 }
 
+/* NULL: systemd is working on none of the path's jobs. */
+static const char *commands_first_pending(struct round *round)
+{
+	const char *list = round->state.units.pending;
+	return list != NULL ? arena_format(&round->arena, "%.*s", (int)strcspn(list + 1, " "), list + 1) : NULL;
+}
+
+static void commands_await_unit(struct round *round, const char *unit)
+{
+	if (round->waits.code == CAUSE_NONE)
+		round->waits = cause_with(&round->arena, CAUSE_AWAITS_UNIT, unit);
+}
+
 /* If a reload command fails or times out, the path reports that, but holds no file, and later changes are still synced.
  * The new files stay in place, unless they are being tested, because a failed reload also fails the test. The reload
  * remains due, so the service repeats it after 4 seconds, and then at intervals that double up to a minute
- * (worker_rest_ms()). The first reload that succeeds ends the cause. */
+ * (worker_rest_ms()). The first reload that succeeds ends the cause.
+ *
+ * A job that systemd is still working on is not due, even if it is overdue, so only a new change leads to another. */
+static void commands_note_reload(struct round *round, const struct reload_result *result)
+{
+	struct state *state = &round->state;
+	const char *pending = commands_first_pending(round);
+	state->reload.ended_ns = clock_wall_ns() - (int64_t)result->idle_ms * CLOCK_NS_PER_MS;
+	if (pending != NULL)
+		state->reload.ended_ns += COMMANDS_PENDING_NS;
+	state->reload_is_due = result->must_repeat;
+	round->reload_failure = result->shell.failure;
+	if (result->shell.failure != NULL) {
+		state->trouble = cause_with(&round->arena, CAUSE_RELOAD_FAILED, result->shell.failure);
+		state->output = result->shell.output;
+		return;
+	}
+	if (pending != NULL)
+		commands_await_unit(round, pending);
+	else
+		round->files = FILES_RELOADED;
+	if (!cause_is(state->trouble, CLASS_ERROR))
+		state->trouble = NO_CAUSE;
+}
+
 static void commands_run_reload(struct round *round)
 {
 	struct state *state = &round->state;
@@ -193,24 +236,44 @@ static void commands_run_reload(struct round *round)
 	uint64_t began_ms = commands_begin(round, reload_count(round->synced));
 	state->reload = (struct reload_run){.began_ns = disk_now_ns(),
 	                                    .was_quiet = generated_is_quiet(&state->names, clock_wall_ns())};
-	struct shell_result result = reload_run(round->synced, &state->exited_units, &round->arena);
-	state->reload.ended_ns = clock_wall_ns() - (result.failure == NULL ? reload_idle_ns(round->synced) : 0);
-	commands_end(round, began_ms, &result);
+	const struct reload_result result = reload_run(round->synced, &state->units, &round->arena);
+	commands_note_reload(round, &result);
+	commands_end(round, began_ms, &result.shell);
 	FOR_EACH_NAME(name, &state->names) {
 		name->saved.is_reloaded = !name_is_base(name, SIDE_LOCAL);
 		if (name->saved.tested.is_edit && state->verification.phase == VERIFY_TESTING)
 			name->saved.tested.is_unread = !files_is_on_disk(&round->source, name, &name->saved.tested.new);
 	}
-	state->reload_is_due = result.failure != NULL;
-	round->reload_failure = result.failure;
-	if (result.failure != NULL) {
-		state->trouble = cause_with(&round->arena, CAUSE_RELOAD_FAILED, result.failure);
-		state->output = result.output;
-		return;
+}
+
+static void commands_resume_reload(struct round *round)
+{
+	const struct reload_result result = reload_resume(round->synced, &round->state.units, &round->arena);
+	commands_note_reload(round, &result);
+}
+
+/* A unit that is starting may already have read the old files, so it is reloaded afterwards. The service does not block
+ * for that, because further changes, such as revocations, must still be installed. A command waits for a while. */
+static bool commands_find_busy(struct round *round)
+{
+	uint64_t until_ms =
+	    round->watcher == NULL ? clock_steady_ms() + (uint64_t)SHELL_SECONDS_MAX * CLOCK_MS_PER_S : 0;
+	const char *unit;
+	while ((unit = reload_find_busy(round->synced)) != NULL && clock_steady_ms() < until_ms) {
+		round->files = FILES_UNCHECKED; /* Somebody may edit them meanwhile. */
+		poll(NULL, 0, COMMANDS_POLL_MS);
 	}
-	round->files = FILES_RELOADED;
-	if (!cause_is(state->trouble, CLASS_ERROR))
-		state->trouble = NO_CAUSE;
+	if (unit != NULL)
+		commands_await_unit(round, unit);
+	return unit != NULL;
+}
+
+void commands_recall_wait(struct round *round)
+{
+	const struct state *state = &round->state;
+	const char *unit = state->reload_is_due ? reload_find_busy(round->synced) : commands_first_pending(round);
+	if (unit != NULL)
+		commands_await_unit(round, unit);
 }
 
 /* A reload puts all local files into force, so it waits for work that is paused, and a moment for a save. */
@@ -226,8 +289,18 @@ static bool commands_delay_reload(const struct round *round)
 	       round->watcher->unrest_ms(round->watcher->argument) < SETTLE_MS;
 }
 
+/* A version became the base only through a check, or by a person's choice. An edit is reloaded only after a check. */
+static bool commands_is_unchecked(const struct name *name)
+{
+	bool has_passed = name->saved.is_reloaded || name->saved.mark == CAUSE_GENERATED;
+	return name->facts.is_busy || (!name_is_base(name, SIDE_LOCAL) && !name->facts.is_ignored && !has_passed);
+}
+
+/* The check may be failing only because the service is down. But it may also be refusing a local edit. */
 static bool commands_revive(struct round *round)
 {
+	if (names_have(&round->state.names, commands_is_unchecked))
+		return false;
 	uint64_t began_ms = commands_begin(round, reload_count(round->synced));
 	bool has_revived = reload_revive_all(round->synced);
 	commands_end(round, began_ms, &(struct shell_result){0});
@@ -260,12 +333,16 @@ void commands_reload(struct round *round)
 	    !verify_is_running(&state->verification) && generated_needs_reload(&state->names, clock_wall_ns());
 	if (reload_count(round->synced) == 0) {
 		state->reload_is_due = false;
+		state->units.pending = NULL;
 		for (size_t at = 0; at < state->names.count; at++)
 			state->names.all[at]->saved.rewrites = 0;
 	}
-	const struct setting_list *reloads = &round->synced->reloads;
-	for (size_t at = 0; at < reloads->count && round->is_asked && !state->reload_is_due; at++)
-		round->restart_loop = round->restart_loop ?: reload_find_loop(reloads->words[at], &round->arena);
+	if (!state->reload_is_due && state->units.pending != NULL) {
+		commands_resume_reload(round);
+		return;
+	}
+	if (!state->reload_is_due && round->is_asked)
+		round->restart_loop = reload_find_loop(round->synced, &round->arena);
 	if (!state->reload_is_due || names_have(&state->names, name_is_staged))
 		return;
 	if (commands_delay_reload(round)) {
@@ -274,6 +351,6 @@ void commands_reload(struct round *round)
 			round->waits = cause_of(CAUSE_RELOAD_PAUSED);
 		return;
 	}
-	if (commands_may_reload(round))
+	if (!commands_find_busy(round) && commands_may_reload(round))
 		commands_run_reload(round);
 }

@@ -24,6 +24,8 @@ enum err commands_check(struct round *round, enum step step, struct problem *ret
 bool commands_may_reload(struct round *round);
 /* If one is due, and the files pass their checks. A failure is the state's trouble. */
 void commands_reload(struct round *round);
+/* For a dry run: shows that the reload is waiting for systemd. */
+void commands_recall_wait(struct round *round);
 /* Call it before the service sees a change. If it is declared stopped now, a failure is not blamed on the change. */
 void commands_note_stopped(struct round *round);
 /* Call it as soon as local edits need a test. They must pass it unless the service was stopped before the edits. */

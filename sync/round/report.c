@@ -205,7 +205,7 @@ static enum path_state report_state(const struct round *round)
 static bool report_awaits_only_stage(const struct round *round, struct arena *arena)
 {
 	const struct state *state = &round->state;
-	if (round_cause(round).code != CAUSE_NONE || (state->reload_is_due && !state->verification.is_standby) ||
+	if (round_cause(round).code != CAUSE_NONE || (state_awaits_reload(state) && !state->verification.is_standby) ||
 	    verify_is_running(&state->verification) ||
 	    (verify_has_failed(&state->verification) && !state->verification.is_standby))
 		return false;

@@ -217,11 +217,12 @@ static void round_advance(struct round *round)
 static void round_recall_trouble(struct round *round)
 {
 	struct state *state = &round->state;
-	bool has_work = state->reload_is_due || names_have(&state->names, name_is_copied) ||
+	bool has_work = state_awaits_reload(state) || names_have(&state->names, name_is_copied) ||
 	                state->verification.swap != SWAP_NONE ||
 	                (verify_is_running(&state->verification) && machine_is_full(round->synced));
 	if (round->phase != PHASE_DECIDED || !has_work)
 		return;
+	commands_recall_wait(round);
 	const char *trouble = machine_find_disk_trouble(round->synced, &round->arena);
 	state->trouble =
 	    trouble != NULL ? cause_with(&round->arena, CAUSE_LOCAL_ERROR, trouble) : round->trouble_before;

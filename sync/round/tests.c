@@ -26,7 +26,7 @@ static void tests_follow_boot(const struct policy *policy, const char *boot_id)
 	uint64_t start_ms = MAX(TESTS_START_MS, policy->synced->test_timeout_ms);
 	if (strcmp(state->boot_id, boot_id) != 0) {
 		verify_note_reboot(&state->verification);
-		state->exited_units = NULL;
+		state->units = (struct reload_memory){0};
 		state->ready_by_ms = state->boot_id[0] != '\0' ? policy->now_ms + TESTS_BAKING_START_MS : 0;
 	} else if (state->ready_by_ms != 0 && policy->now_ms >= state->ready_by_ms) {
 		uint64_t ended_ms = boot_ended_ms(), limit_ms = MIN(policy->now_ms, state->boot_until_ms);

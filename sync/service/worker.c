@@ -249,6 +249,8 @@ static uint64_t worker_rest_ms(struct worker *worker, const struct round *round)
 	uint64_t again_ms = MAX(WORKER_AGAIN_MS, state->names.count / 10);
 	if (round->waits.code == CAUSE_DELETING)
 		return WORKER_DELETIONS_MS;
+	if (round->waits.code == CAUSE_AWAITS_UNIT)
+		return again_ms;
 	if (round->waits.code == CAUSE_CHANGING)
 		return worker->retry_ms = MIN(2 * worker->retry_ms + WORKER_QUIET_MS, again_ms);
 	if (cause_is(state->trouble, CLASS_ERROR) || names_have(&state->names, worker_has_error) ||
@@ -310,7 +312,7 @@ static void worker_report(struct worker *worker, const struct round *round)
 	worker->outcome = report_describe(round, worker->outcome, worker->moment, &worker->outcome_arena);
 	standbys_report(&worker->standbys, worker->outcome);
 	uint64_t now_ms = clock_steady_ms();
-	bool has_ended = round_cause(round).code == CAUSE_NONE ||
+	bool has_ended = round_cause(round).code == CAUSE_NONE || round_cause(round).code == CAUSE_AWAITS_UNIT ||
 	                 (round->phase == PHASE_APPLIED && round->waits.code == CAUSE_CHANGING);
 	worker->stalled_ms = has_ended ? 0 : worker->stalled_ms != 0 ? worker->stalled_ms : now_ms;
 	if (!has_ended && round->waits.code != CAUSE_NONE && now_ms - worker->stalled_ms > CONTROL_SYNC_LATE_MS)

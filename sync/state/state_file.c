@@ -153,7 +153,8 @@ int64_t state_full_disk_ns(const struct synced *synced)
 	PLAIN(outage.since_ns, outage_since_ns)                                                                        \
 	PLAIN(outage.live_ms, outage_live_ms)                                                                          \
 	PLAIN(outage.revision, outage_revision)                                                                        \
-	TEXT(exited_units, exited_units)                                                                               \
+	TEXT(units.pending, pending_units)                                                                             \
+	TEXT(units.exited, exited_units)                                                                               \
 	TEXT(own_lines, own_lines)                                                                                     \
 	PLAIN(reload_is_due, reload_is_due)                                                                            \
 	PLAIN(reload.began_ns, reload_began_ns)                                                                        \

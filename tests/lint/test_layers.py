@@ -82,8 +82,8 @@ def tangled(found):
 
 
 def impure(found):
-    """A complaint for each function that the policy of sync should not call."""
-    inside = [(path, letter, name) for path, letter, name in found if path.startswith("sync/policy/")]
+    """A complaint for each function that the policies of sync and of reloads should not call."""
+    inside = [symbol for symbol in found if symbol[0].startswith(("sync/policy/", "client/reload/policy."))]
     defined = {name for _, letter, name in inside if letter != "U"}
     for path, _, name in inside:
         if name not in defined and not name.startswith(POLICY_CALLS):

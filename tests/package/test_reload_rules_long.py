@@ -7,6 +7,7 @@ the mount in both cases. Each case runs for both ways, and expects the same, exc
 can keep a saved file from a service that reads it. tests/sync/test_mounted_services.py has the cheap cases for CI.
 """
 
+import copy
 import itertools
 
 from bare import Bare
@@ -19,7 +20,7 @@ from machines import config_folder
 LOAD = """#!/bin/sh
 echo $1 >>/var/log/$NAME
 ! grep -qs -e typo -e crash $DIR/conf && [ ! -e /run/$NAME.busy ] || exit
-[ ! -e /run/$NAME.hangs ] || sleep 600
+[ ! -e /run/$NAME.hangs ] || { sleep 600 & echo $! >/run/$NAME.sleeper; wait; }
 cp $DIR/conf /run/$NAME.loaded
 """
 UNIT = """[Service]
@@ -30,6 +31,8 @@ ExecReload=/opt/load reload
 [Install]
 WantedBy=multi-user.target
 """
+# The service has read its file, but is not ready while /run/NAME.slow exists.
+GATE = "ExecStartPost=/bin/sh -c 'while [ -e /run/NAME.slow ]; do sleep 0.5; done'"
 NUMBERS = itertools.count(1)
 
 
@@ -69,7 +72,7 @@ class Service:
         self.saved, self.editor = f"/etc.d/{self.name}", way.on(1)
         self.folder = f"/etc/{self.name}" if way.is_copy else self.saved
         way.install(f"/etc/systemd/system/{self.name}.service",
-                    UNIT.format(name=self.name, folder=self.folder, more=self._fill("\n".join(lines))))
+                    UNIT.format(name=self.name, folder=self.folder, more=self.fill("\n".join(lines))))
         self.editor.run(f"mkdir {self.saved} && echo first >{self.saved}/conf")
         if isinstance(way, Fleet):
             self.editor.run(f"etcfs profile add web /{self.name}")
@@ -80,14 +83,22 @@ class Service:
             self.add(check, restarts, options)
             self.wait_state("done")
 
-    def _fill(self, text):
+    def also_on(self, way):
+        """The same service, running on another machine, and not yet added there."""
+        twin = copy.copy(self)
+        twin.way = way
+        way.install(f"/etc/systemd/system/{self.name}.service", self.run("cat /etc/systemd/system/NAME.service"))
+        twin.run("mkdir DIR && echo first >DIR/conf && " * way.is_copy + "systemctl enable --now NAME")
+        return twin
+
+    def fill(self, text):
         return text.replace("NAME", self.name).replace("DIR", self.folder)
 
     def run(self, command, status=0):
-        return self.way.run(self._fill(command), status)
+        return self.way.run(self.fill(command), status)
 
     def wait(self, command, what):
-        self.way.wait(self._fill(command), f"{self.name}: {what}")
+        self.way.wait(self.fill(command), f"{self.name}: {what}")
 
     def add(self, check, restarts=False, options="", status=0):
         reload = "'systemctl restart NAME'" if restarts else "NAME"
@@ -191,6 +202,11 @@ def a_failed_service_is_started_although_its_check_needs_it(way):
     if way.is_copy:
         service.wait_state("check_failed")
         service.run("etcfs sync pull --check true DIR")
+    else:
+        expect(f"systemctl restart {service.name}" in service.wait_state("check_failed"), "it advises one command")
+        service.run("systemctl is-failed NAME && etcfs undo --yes /NAME")
+        service.wait_loaded("first")
+        service.save("second")
     service.wait_loaded("second")
     service.wait_state("done")
 
@@ -206,6 +222,79 @@ def a_restart_loop_is_not_done(way):
     service.run("systemctl kill --signal KILL NAME")
     expect("keeps failing" in service.wait_state("reload_failed"), "it says why")
     service.change("second")
+
+
+def a_change_during_a_start_is_loaded_after_it(way):
+    service = Service(way, GATE)
+    service.run("systemctl stop NAME && touch /run/NAME.slow && : >/var/log/NAME && systemctl start --no-block NAME")
+    service.wait("grep start /var/log/NAME && systemctl show -P SubState NAME | grep start-post", "it has begun")
+    service.save("second")
+    service.wait("grep -x second DIR/conf", "the file is there")
+    service.run("! etcfs rollout --wait --timeout 5s /NAME && rm /run/NAME.slow")
+    service.wait_loaded("second")
+    service.wait_state("done")
+    expect(service.runs() == ["start", "reload"], service.runs())
+
+
+def a_slow_restart_is_neither_repeated_nor_reverted(way):
+    """It takes longer than the minute for which systemctl may run."""
+    service = Service(way, GATE, "TimeoutStartSec=1h", restarts=True, options="--test 'systemctl is-active NAME'")
+    service.run("touch /run/NAME.slow && : >/var/log/NAME")
+    service.save("second")
+    said = service.run("etcfs rollout --wait --timeout 72s /NAME", 1)
+    expect("waiting" in said and "_failed" not in said, said)
+    service.run("rm /run/NAME.slow")
+    service.wait_state("done")
+    expect(service.runs() == ["start"] and service.run("cat DIR/conf") == "second\n", service.runs())
+
+
+def the_restarts_of_a_loop_do_not_count_against_its_fix(way):
+    service = Service(way, "Restart=on-failure", "RestartSec=3s")
+    service.run("touch /run/NAME.busy && systemctl kill --signal KILL NAME")
+    service.wait("[ $(systemctl show -P NRestarts NAME) -ge 2 ]", "it is in a loop")
+    service.run("printf '[Service]\\nRestartSec=1h\\n' >>/etc/systemd/system/NAME.service && systemctl daemon-reload")
+    service.wait("systemctl show -P SubState NAME | grep -x auto-restart", "it waits for its next start")
+    service.run("rm /run/NAME.busy")
+    service.save("second")
+    service.run("etcfs rollout --wait /NAME")
+    service.wait_loaded("second")
+
+
+def a_service_that_exits_with_143_at_its_stop_stays_stopped(way):
+    service = Service(way, "ExecStart=", "ExecStart=/bin/sh -c 'trap \"exit 143\" TERM; /opt/load start; "
+                                         "sleep infinity & wait'")
+    service.run("systemctl stop NAME && systemctl is-failed NAME")
+    service.save("second")
+    service.run("etcfs rollout --wait /NAME && grep -x second DIR/conf && ! systemctl is-active NAME")
+
+
+def a_failed_service_is_not_started_on_a_refused_file(way):
+    """The service would accept the file. With a copy, only a local edit can put it in the service's way."""
+    service = Service(way, check="! grep -s refused DIR/conf")
+    service.run("echo refused >DIR/conf")
+    service.wait_state("check_failed")
+    service.run("systemctl kill --signal KILL NAME")
+    service.wait("systemctl is-failed NAME", "it has failed")
+    service.run(f"echo other >{service.saved}/other")
+    service.wait("test -e DIR/other", "the other file is there")
+    service.run("! etcfs rollout --wait /NAME && ! etcfs rollout --wait /NAME && systemctl is-failed NAME")
+    service.run("echo second >DIR/conf")
+    service.wait_loaded("second")
+
+
+def a_loop_that_several_machines_feed_ends(fleet):
+    """Each check writes a file of its own, a common one, and a temporary one."""
+    check = ("cd DIR; date +%N >stamp.$(cat /proc/sys/kernel/hostname); date +%N >new.$$ && mv new.$$ common; "
+             "echo check >>/var/log/NAME")
+    service = Service(fleet.on(2), is_added=False)
+    twin = service.also_on(fleet.on(1))
+    for one in service, twin:
+        one.add(check, status=None)
+    service.save("second")
+    for one in service, twin:
+        one.way.wait(one.fill("[ $(($(date +%s) - $(stat -c %Y /var/log/NAME))) -gt 12 ]"),
+                     "the runs have ended", 150)
+    expect("rewrit" in service.report(), service.report())
 
 
 def a_stopped_service_stays_stopped(way):
@@ -240,6 +329,10 @@ def a_reload_that_hangs_fails_after_a_minute(way):
     service.run("touch /run/NAME.hangs")
     service.save("second")
     service.wait("etcfs rollout /NAME 2>&1 | grep 'reload.*timed out'", "the reload is named")
+    before = service.runs()
+    service.run("rm /run/NAME.hangs && kill $(cat /run/NAME.sleeper)")
+    service.wait_state("done")
+    expect(service.runs() == before, f"it is not repeated, because it has succeeded after all: {service.runs()}")
 
 
 def a_second_directory_does_not_silently_end_the_first(way):
@@ -299,7 +392,9 @@ def a_directory_can_be_empty_and_the_service_can_be_installed_later(way):
 
 
 def a_boot_reloads_nothing_and_only_a_copy_survives_a_typo(way):
-    reloaded, restarted, mistyped = Service(way), Service(way, restarts=True), Service(way)
+    """Like `sshd -t`, the check of the mistyped service needs a directory that goes when the service fails."""
+    reloaded, restarted = Service(way), Service(way, restarts=True)
+    mistyped = Service(way, "RuntimeDirectory=NAME", check="ls -d /run/NAME && ! grep -s typo DIR/conf")
     for service in reloaded, restarted:
         service.change("second")
     mistyped.save("typo")
@@ -317,7 +412,10 @@ def a_boot_reloads_nothing_and_only_a_copy_survives_a_typo(way):
     mistyped.wait_loaded("first")
 
 
-SIDE_BY_SIDE = (a_reload_that_hangs_fails_after_a_minute, a_good_save_is_checked_and_reloaded_once,
+SIDE_BY_SIDE = (a_reload_that_hangs_fails_after_a_minute, a_slow_restart_is_neither_repeated_nor_reverted,
+                a_change_during_a_start_is_loaded_after_it, the_restarts_of_a_loop_do_not_count_against_its_fix,
+                a_service_that_exits_with_143_at_its_stop_stays_stopped,
+                a_failed_service_is_not_started_on_a_refused_file, a_good_save_is_checked_and_reloaded_once,
                 a_typo_is_reported_and_not_reloaded, a_typo_that_is_saved_during_the_check_never_reaches_the_service,
                 a_mistake_that_no_check_catches_is_reverted_only_by_a_test, a_failed_reload_is_repeated,
                 a_check_that_fails_for_a_local_reason_is_repeated,
@@ -331,7 +429,8 @@ SIDE_BY_SIDE = (a_reload_that_hangs_fails_after_a_minute, a_good_save_is_checked
                 a_file_of_the_services_group_arrives_or_the_advice_keeps_it,
                 a_directory_can_be_empty_and_the_service_can_be_installed_later)
 GROUPS = ((Way, SIDE_BY_SIDE), (Way, [a_boot_reloads_nothing_and_only_a_copy_survives_a_typo]),
-          (Fleet, [a_save_on_another_member_is_reloaded_once, an_observer_reloads_once_too]))
+          (Fleet, [a_save_on_another_member_is_reloaded_once, an_observer_reloads_once_too,
+                   a_loop_that_several_machines_feed_ends]))
 
 if __name__ == "__main__":
     run_groups(*(Group(site(label == "sync"), *cases, label=label, jobs=3) for label in ("watcher", "sync")

@@ -19,10 +19,12 @@ SYSTEMCTL = r"""#!/bin/sh
 cd "$ROOT/units"; for unit; do :; done
 case "$1 $2" in
 "show -P") cat "$unit.$3" 2>/dev/null || echo ;;
+"show -p")
+    [ ! -e "$unit.failed" ] || echo ActiveState=failed
+    grep -sH . "$unit".[A-Z]* | sed 's/^[^:]*[.]//; s/:/=/' ;;
 "--quiet enable") touch enabled ;;
 "--quiet disable") rm enabled ;;
 "--quiet is-"*) test -e enabled ;;
-is-failed*) test -e "$unit.failed" ;;
 try-reload*) echo reload >>calls; [ ! -e busy ] ;;
 restart* | try-restart*)
     echo restart >>calls; [ -e crashes ] || rm -f "$unit.failed"
@@ -103,6 +105,28 @@ def a_failed_service_is_started_although_its_check_needs_it(site):
         with _watching(site, a):
             a.sh("cd $ROOT/units; rm calls; touch app.service.failed /etc/app/conf; etcfs rollout --wait /app")
             expect(load(a.root / "units/calls") == "restart\n", "it is started, and then needs no reload")
+
+
+def a_failed_service_is_started_only_on_files_that_have_passed(site):
+    with _machine(site) as a:
+        a.sh("etcfs service add app --check '! grep typo /etc/app/conf && test ! -e $ROOT/units/app.service.failed'")
+        with _watching(site, a):
+            said = a.sh("cd $ROOT/units; rm calls; touch app.service.failed; echo typo >/etc/app/conf; "
+                        "etcfs rollout --wait /app", 1)
+            expect(not (a.root / "units/calls").exists() and "systemctl restart" in said, said)
+        a.sh("echo good >app/conf")
+        with _watching(site, a):
+            expect(load(a.root / "units/calls") == "restart\n", "a new watcher knows the files that have passed")
+
+
+def a_starting_service_is_awaited_and_then_reloaded(site):
+    with _machine(site) as a:
+        a.sh("etcfs service add app")
+        with _watching(site, a):
+            a.sh("cd $ROOT/units; rm calls; echo activating >app.service.ActiveState; echo other >/etc/app/conf; "
+                 "! etcfs rollout --wait --timeout 2s /app; test ! -e calls; "
+                 "echo active >new; mv new app.service.ActiveState; etcfs rollout --wait /app")
+            expect(load(a.root / "units/calls") == "reload\n", "it is reloaded once")
 
 
 def files_that_change_during_each_check_are_never_reloaded(site):

@@ -26,8 +26,9 @@ DECLARED = ("--reload 'cp /etc/app/main $ROOT/generated; ! grep deadly /etc/app/
 SYSTEMCTL = """#!/bin/sh
 case "$1 $2" in
 "show -P") cat "$ROOT/unit/$3" 2>/dev/null || echo ;;
+"show -p") cd "$ROOT/unit" && for name in *; do read -r value <"$name"; echo "$name=$value"; done ;;
 is-failed*) test -e "$ROOT/unit/failed-$4" ;;
-"reload app") grep -qx active "$ROOT/unit/ActiveState" ;;
+"reload --") grep -qx active "$ROOT/unit/ActiveState" ;;
 restart*) echo active >"$ROOT/unit/ActiveState"; rm -f "$ROOT/down"; exec "$0" try-reload ;;
 try-reload*) ! grep -q deadly /etc/app/main || { echo inactive >"$ROOT/unit/ActiveState"; touch "$ROOT/down"; } ;;
 esac
@@ -185,6 +186,18 @@ def a_standby_neither_passes_nor_fails(site):
         expect("already failing" in _remedies(site)["check_failed"], "and so does health")
 
 
+def a_starting_unit_delays_its_reload_but_no_further_change(site):
+    with _with_unit(site) as a:
+        _set_unit(a, ActiveState="activating")
+        save(site[1] / "app/main", "better\n")
+        _wait_row(a, "waiting", "awaits-unit")
+        expect(a.causes() == {"/etc/app": "awaits-unit"}, a.causes())
+        save(site[1] / "app/authorized_keys", "key\n")
+        a.wait_for("app/authorized_keys", "key\n")
+        _set_unit(a, ActiveState="active")
+        _wait_row(a, "done", "")
+
+
 def a_standby_is_recognized_if_its_reload_is_spelled_out(site):
     with _with_unit(site, "--test-timeout 1s", "systemctl reload app") as a:
         _set_unit(a, ActiveState="inactive")
@@ -239,7 +252,7 @@ def a_service_that_a_change_has_stopped_is_no_standby(site):
 
 def a_unit_that_exits_at_its_reload_is_started_after_the_revert(site):
     with _with_unit(site) as a:
-        a.sync("add /etc/app --reload app")
+        a.sync("add /etc/app --test ''")
         _wait_logged(a, "sync_serves", 2)
         a.settle().sh("etcfs rollout plan /app --stages 1,all --bake 0")
         save(site[1] / "app/main", "deadly\n")

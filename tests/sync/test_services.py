@@ -12,8 +12,8 @@ from lib.synced import ARRIVAL_SECONDS, Site
 SYSTEMCTL = """#!/bin/sh
 cd "$ROOT"; echo "$1" >>calls
 case $* in
-*LoadState*) echo loaded ;;
-is-failed*) test -e failed ;;
+*"-P LoadState"*) echo loaded ;;
+show*) [ -e failed ] && echo ActiveState=failed || echo ActiveState=active ;;
 reset-failed*) rm -f started failed ;;
 *restart\\ *) [ ! -e started ] && touch started && { [ ! -e crashes ] || touch failed; } ;;
 esac
@@ -22,11 +22,8 @@ esac
 EXITING = """#!/bin/sh
 cd "$ROOT"
 case $* in
-*LoadState*) echo loaded ;;
-*ActiveState*) cat state ;;
-*"-P Result"*) echo success ;;
-*TriggeredBy*) echo "$TRIGGER" ;;
-is-failed*) grep -q failed state ;;
+*"-P LoadState"*) echo loaded ;;
+show*) read -r state <state; printf '%s\\n' LoadState=loaded "ActiveState=$state" "TriggeredBy=$TRIGGER" ;;
 restart* | reload-or-restart*) echo active >state ;;
 *reload*) echo inactive >state ;;
 esac
@@ -74,6 +71,15 @@ def no_unit_is_started_on_a_declared_standby(site):
             said = a.sh(f"echo {number} >app; echo {state} >$ROOT/state; "
                         f"etcfs sync add /etc/app --reload '{reload}' --stopped-if true; cat $ROOT/state")
             expect(said.split()[-1] == state, f"{reload} leaves the unit {state}:\n{said}")
+
+
+def a_failed_unit_is_not_started_on_an_edit_that_the_check_has_refused(site):
+    add = "etcfs sync add /etc/app --check '! grep typo /etc/app/conf && grep -x active $ROOT/state' --reload app"
+    with site.machines(1) as (a,):
+        _install_systemctl(a, EXITING.replace("*reload*) echo inactive >state", "*reload*) test ! -e refuses"))
+        a.sh(f"mkdir app; echo good >app/conf; echo active >$ROOT/state; touch $ROOT/refuses; {add}", status=1)
+        a.sh(f"echo failed >$ROOT/state; rm $ROOT/refuses; echo typo >app/conf; {add}", status=1)
+        a.sh(f"grep -x failed $ROOT/state; echo good >app/conf; {add}; grep -x active $ROOT/state")
 
 
 def sudoers_must_have_an_owner_and_a_mode_that_sudo_accepts(site):

@@ -301,6 +301,17 @@ def a_typo_that_is_saved_during_the_check_is_not_loaded(cluster):
         watch.wait(scaled(SECONDS))
 
 
+def files_that_change_during_each_check_are_never_loaded(cluster):
+    n1 = cluster[1]
+    save(n1 / "restless", "0\n")
+    check = f"! grep typo {n1.mount}/restless && sed -i 's/3/typo/; s/2/3/; s/1/2/; s/0/1/' {n1.mount}/restless"
+    with watching(n1, "--check", check, "--exec", f"cat {n1.mount}/restless", "/restless") as watch:
+        said = watch.stdout.readline()
+        expect("the files changed during each check" in said, f"the fourth change is not loaded either: {said}")
+        watch.terminate()
+        watch.wait(scaled(SECONDS))
+
+
 def wrong_options_are_refused(cluster):
     n1 = cluster[1]
     expect("--spread" in n1.etcfs("watch", "--exec", "true", "--spread", "soon", "/", status=2), "no time")
@@ -350,6 +361,7 @@ if __name__ == "__main__":
         the_path_may_lead_through_a_link, a_user_follows_links_beside_files_of_others,
         a_path_without_a_slash_is_a_key_or_a_directory, in_a_pipe_a_line_ends_with_the_value,
         as_process_1_it_ends_by_a_signal, only_a_real_change_runs_the_command,
+        files_that_change_during_each_check_are_never_loaded,
         a_typo_that_is_saved_during_the_check_is_not_loaded, a_command_with_piped_input_can_ask_for_a_password,
         a_command_that_hangs_ends_with_the_watch, a_job_of_all_machines_runs_once, wrong_options_are_refused,
         needs=["setpriv", "unshare"],

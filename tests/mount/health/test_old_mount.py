@@ -101,7 +101,7 @@ def a_rollout_is_not_done_until_the_unit_is_restarted(cluster):
     node, tools = cluster[1], cluster.folder / "bin"
     tools.mkdir()
     save(tools / "cgroup", "0::/system.slice/app.service\n")
-    save(tools / "systemctl", '#!/bin/sh\n[ "$3" != ControlGroup ] || echo /system.slice/$5\n[ $1 != is-failed ]\n')
+    save(tools / "systemctl", '#!/bin/sh\n[ $1 != show ] || echo ControlGroup=/system.slice/$5\n')
     (tools / "systemctl").chmod(0o755)
     save(node / "other", "")
 

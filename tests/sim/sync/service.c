@@ -93,7 +93,7 @@ WRAP(struct shell_result, checks_run, const struct synced *synced, const struct 
 	return result;
 }
 
-WRAP(struct shell_result, reload_run, const struct synced *synced, const char **exited_units, struct arena *arena)
+WRAP(struct reload_result, reload_run, const struct synced *synced, struct reload_memory *memory, struct arena *arena)
 {
 	struct machine *machine = current->machine;
 	process_effect();
@@ -104,25 +104,30 @@ WRAP(struct shell_result, reload_run, const struct synced *synced, const char **
 	machine->hides_generation = !machine_is_writable(machine);
 	if (machine->generates && machine_is_writable(machine) && disk_find(&machine->disk, world.setup.path) != NULL)
 		disk_write(&machine->disk, view_path(GENERATED_NAME), FORMAT("generated %u\n", ++world.serial), 0644);
-	return service_finish("the reload 'app -s reload'", machine->has_broken_reload ? "cannot reload\n" : "");
+	const struct shell_result result =
+	    service_finish("the reload 'app -s reload'", machine->has_broken_reload ? "cannot reload\n" : "");
+	return (struct reload_result){.shell = result, .must_repeat = result.failure != NULL};
 }
 
 /* Sync uses it only for warnings, and for systemctl. The steady clock begins five seconds before the boot. */
 WRAP(struct shell_result, shell_run, const struct shell_job *job, struct arena *arena)
 {
 	const struct machine *machine = current->machine;
-	const char *command = job->command ?: "";
+	const char *command = "";
+	for (const char *const *word = job->words; word != NULL && *word != NULL; word++)
+		command = FORMAT("%s %s", command, *word);
 	if (strstr(command, "is-system-running") != NULL)
-		return (struct shell_result){.output = world.now_ns < machine->boot_ends_ns ? "starting" : "running"};
+		return (struct shell_result){.answer = world.now_ns < machine->boot_ends_ns ? "starting" : "running"};
 	if (strstr(command, "FinishTimestampMonotonic") != NULL)
 		return (struct shell_result){
-		    .output =
+		    .answer =
 		        FORMAT("%lld", (long long)(machine->boot_ends_ns - machine->booted_ns + 5 * SECONDS) / 1000)};
 	if (strstr(command, "ActiveState") != NULL)
-		return (struct shell_result){.failure = machine->is_stopped ? NULL : "the unit is not stopped"};
+		return (struct shell_result){.answer = FORMAT("LoadState=loaded\nActiveState=%s\n",
+		                                              machine->is_stopped ? "inactive" : "active")};
 	if (strstr(command, "TriggeredBy") != NULL && strstr(command, "certbot") != NULL)
-		return (struct shell_result){.output = "certbot.timer"};
-	return (struct shell_result){0};
+		return (struct shell_result){.answer = "certbot.timer"};
+	return (struct shell_result){.answer = ""};
 }
 
 /* ---- the reserve: it is always large enough where `lacks_space` is set, and missing on other full disks ---- */

@@ -9,6 +9,7 @@ CLI_TESTS = \
 	tests/unit/cli/notify/test_policy \
 	tests/unit/cli/rollout/test_tally \
 	tests/unit/cli/rollout/test_verdict \
+	tests/unit/cli/service/test_rewrites \
 	tests/unit/cli/test_usage
 check_PROGRAMS += $(CLI_TESTS)
 QUICK_TESTS += $(CLI_TESTS)
@@ -22,6 +23,7 @@ tests_unit_cli_local_test_local_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_cluster_test_member_note_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_notify_test_message_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_notify_test_policy_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
+tests_unit_cli_service_test_rewrites_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_test_usage_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_rollout_test_tally_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_rollout_test_verdict_LDADD = $(CLI_LIBS) $(UNIT_LIBS)

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "client/local/except.h"
-#include "client/reload/suspect.h"
+#include "client/local/suspect.h"
 
 #define TOP "/etc/a"
 

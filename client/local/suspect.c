@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client/reload/suspect.h"
+#include "client/local/suspect.h"
 
 #include <fnmatch.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "client/local/except.h"
-#include "client/reload/reload.h"
+#include "client/local/unit_name.h"
 
 struct suspicion {
 	const char *reason; /* NULL: the value looks right */

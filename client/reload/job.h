@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reloads one unit: reads its facts, asks the policy, and carries out its decision. Sync and the watcher share it. */
+#pragma once
+
+#include "client/reload/policy.h"
+
+struct reload_target {
+	const char *unit; /* NULL: the value of --reload is a command */
+	struct reload_request request;
+};
+
+enum job_status {
+	JOB_DONE,
+	JOB_DEFERRED, /* The unit is busy, so nothing was done. Begin again once job_must_wait() is false. */
+	JOB_PENDING,  /* systemd is still working on it. Call job_resume() until that is over, and do not repeat it. */
+	JOB_STUCK,    /* The same, but it is overdue, which is a failure. */
+	JOB_EXITED,   /* A failure, after which the caller must set `has_exited` in its requests until one succeeds. */
+	JOB_FAILED,
+};
+
+struct job_result {
+	enum job_status status;
+	struct shell_result shell; /* Its failure is NULL for the first three. */
+	uint64_t idle_ms;          /* for how long it has only waited at its end, to see whether the unit crashes */
+};
+
+/* A value of --reload names a unit if it is one word, or a plain systemctl command such as "systemctl restart app". */
+struct reload_target job_parse(const char *reload);
+/* Whether the unit or one of its instances is busy. Ask before the checks, so that no wait separates them from the
+ * reload. */
+bool job_must_wait(const char *unit);
+/* `name` begins the text of a failure. It waits for systemd for at most SHELL_SECONDS_MAX. */
+struct job_result job_run(const struct reload_target *target, const char *name, struct arena *arena);
+/* Judges a job that was pending or stuck. It does not wait for the job. */
+struct job_result job_resume(const char *unit, const char *name, struct arena *arena);
+/* A check only protects a running service, and may even need one, for its socket or its RuntimeDirectory=. So after a
+ * failed check, this starts the unit if it is down. The caller must know that the files have passed the check before.
+ * Returns whether the unit then runs. */
+bool job_revive(const struct reload_target *target);
+/* A service can fail long after its reload. Returns a message if it has done so and is waiting for an automatic
+ * restart, and otherwise NULL. */
+const char *job_find_loop(const char *unit, struct arena *arena);
+/* Whether one of these processes belongs to the unit or its instances. */
+bool job_has_process(const char *unit, const uint32_t *pids, size_t count);
