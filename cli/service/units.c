@@ -6,14 +6,13 @@
 #include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/file.h"
-#include "client/local/synced.h"
+#include "client/reload/unit.h"
 
-enum { UNITS_FILE_MODE = 0644, UNITS_DIRECTORY_MODE = 0755, UNITS_UMASK = 022, UNITS_OUTPUT_BYTES_MAX = 16 << 20 };
+enum { UNITS_FILE_MODE = 0644, UNITS_DIRECTORY_MODE = 0755, UNITS_UMASK = 022 };
 
 /* ---- asking ---- */
 
@@ -48,16 +47,16 @@ static struct words units_named(const char *name, struct arena *arena)
 /* Adds the values that a property has for these units. systemctl quotes a name that has escapes; those are skipped. */
 static void units_show(struct words units, const char *property, struct words *values, struct arena *arena)
 {
-	const char *command = arena_format(arena, "systemctl show -P %s --", property);
-	for (size_t at = 0; at < units.count; at++)
-		command = arena_format(arena, "%s %s", command, synced_quote(units.all[at], arena));
-	AUTO_FD int output = memfd_create("systemctl", 0);
-	const char *path = arena_format(arena, "/proc/self/fd/%d", output);
-	const struct shell_job job = {.command = arena_format(arena, "%s >%s", command, path), .is_attended = true};
-	struct bytes text;
-	if (shell_run(&job, arena).failure != NULL || file_read(path, UNITS_OUTPUT_BYTES_MAX, arena, &text) != ERR_OK)
+	const char *const command[] = {"systemctl", "show", "-P", property, "--"};
+	const size_t count = sizeof command / sizeof *command;
+	const char **words = arena_zero(arena, count + units.count + 1, sizeof *words);
+	memcpy(words, command, sizeof command);
+	memcpy(words + count, units.all, units.count * sizeof *words);
+	const struct shell_result result =
+	    shell_run(&(struct shell_job){.words = words, .is_attended = true, .has_answer = true}, arena);
+	if (result.failure != NULL)
 		return;
-	char *rest = arena_dup_string(arena, text);
+	char *rest = arena_dup_string(arena, bytes_of_string(result.answer));
 	for (const char *word; (word = strsep(&rest, " \n")) != NULL;)
 		if (word[0] != '"')
 			words_add(values, word, arena);
@@ -113,25 +112,28 @@ enum cli_exit units_check(const struct local_service *service, struct arena *are
 	return EXIT_OK;
 }
 
-static const char *units_watcher_command(const char *verb, const char *name, struct arena *arena)
+static const char *units_watcher(const char *name, struct arena *arena)
 {
-	return arena_format(arena, "systemctl --quiet %s 'etcfs-reload@%s.service'", verb, name);
+	return arena_format(arena, "etcfs-reload@%s.service", name);
 }
 
 bool units_watcher_is(const char *question, const char *name, struct arena *arena)
 {
-	return shell_run(&(struct shell_job){.command = units_watcher_command(question, name, arena)}, arena).failure ==
-	       NULL;
+	const struct shell_job job = {.words = SYSTEMCTL("--quiet", question, units_watcher(name, arena))};
+	return shell_run(&job, arena).failure == NULL;
 }
 
 /* ---- changing ---- */
 
-static enum cli_exit units_run(const char *command, struct arena *arena)
+static enum cli_exit units_run(const char *const *words, struct arena *arena)
 {
-	const char *failure = shell_run(&(struct shell_job){.command = command, .is_attended = true}, arena).failure;
-	return failure == NULL
-	           ? EXIT_OK
-	           : command_fail(EXIT_FAILED, "%s %s; correct that, and run this command again", command, failure);
+	const char *failure = shell_run(&(struct shell_job){.words = words, .is_attended = true}, arena).failure;
+	if (failure == NULL)
+		return EXIT_OK;
+	const char *command = "";
+	for (; *words != NULL; words++)
+		command = arena_format(arena, "%s%s ", command, *words);
+	return command_fail(EXIT_FAILED, "%s%s; correct that, and run this command again", command, failure);
 }
 
 static const char *units_order_path(const char *unit, const char *name, struct arena *arena)
@@ -188,9 +190,9 @@ enum cli_exit units_install(const struct local_service *service, struct arena *a
 	if (status == EXIT_OK)
 		status = units_write_order(service, &changed, arena);
 	if (status == EXIT_OK && changed) /* This also makes systemd read the drop-ins. */
-		status = units_run(units_watcher_command("enable", name, arena), arena);
+		status = units_run(SYSTEMCTL("--quiet", "enable", units_watcher(name, arena)), arena);
 	if (status == EXIT_OK && changed)
-		status = units_run(units_watcher_command("restart", name, arena), arena);
+		status = units_run(SYSTEMCTL("--quiet", "restart", units_watcher(name, arena)), arena);
 	*ret_changed = changed;
 	return status;
 }
@@ -208,7 +210,9 @@ enum cli_exit units_remove(const struct local_service *service, struct arena *ar
 	const char *name = service->name;
 	glob_t files = {0};
 	enum cli_exit status =
-	    service->was_enabled ? EXIT_OK : units_run(units_watcher_command("disable --now", name, arena), arena);
+	    service->was_enabled
+	        ? EXIT_OK
+	        : units_run(SYSTEMCTL("--quiet", "disable", "--now", units_watcher(name, arena)), arena);
 	glob(units_order_path("*", name, arena), 0, NULL, &files);
 	for (size_t at = 0; at < files.gl_pathc && status == EXIT_OK; at++)
 		status = units_delete(files.gl_pathv[at], arena);
@@ -216,9 +220,9 @@ enum cli_exit units_remove(const struct local_service *service, struct arena *ar
 	if (status == EXIT_OK)
 		status = units_delete(services_path(name, arena), arena);
 	if (status == EXIT_OK)
-		status = units_run("systemctl daemon-reload", arena);
+		status = units_run(SYSTEMCTL("daemon-reload"), arena);
 	if (status == EXIT_OK && service->was_enabled)
-		status = units_run(units_watcher_command("try-restart", name, arena), arena);
+		status = units_run(SYSTEMCTL("--quiet", "try-restart", units_watcher(name, arena)), arena);
 	services_forget_start(name);
 	return status;
 }

@@ -1,26 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/sync/unit.h"
 
-#include "client/reload/run.h"
+#include <string.h>
+
+#include "client/reload/unit.h"
 #include "sync/machine/boot.h"
 #include "sync/service/serve.h"
 
 #define UNIT "etcfs-sync.service"
 
-static bool unit_passes(const char *command, struct arena *arena)
+static bool unit_passes(const char *const *words, struct arena *arena)
 {
-	return shell_run(&(struct shell_job){.command = command}, arena).failure == NULL;
+	return shell_run(&(struct shell_job){.words = words}, arena).failure == NULL;
 }
 
-static enum cli_exit unit_run(struct session *session, const char *command)
+/* `start` is the command that starts the unit once it is enabled, or NULL if `enable` does that too. */
+static enum cli_exit unit_run(struct session *session, const char *const *enable, const char *const *start)
 {
 	struct arena *arena = session->arena;
-	if (unit_passes("systemctl is-enabled " UNIT " && systemctl is-active " UNIT, arena))
+	if (unit_passes(SYSTEMCTL("is-enabled", UNIT), arena) && unit_passes(SYSTEMCTL("is-active", UNIT), arena))
 		return EXIT_OK;
 	session->has_changed = true;
 	if (session->invocation->dry_run)
 		return EXIT_OK;
-	const char *failure = shell_run(&(struct shell_job){.command = command, .is_attended = true}, arena).failure;
+	const char *failure = shell_run(&(struct shell_job){.words = enable, .is_attended = true}, arena).failure;
+	if (failure == NULL && start != NULL)
+		failure = shell_run(&(struct shell_job){.words = start, .is_attended = true}, arena).failure;
 	return failure == NULL ? EXIT_OK
 	                       : command_fail(EXIT_FAILED,
 	                                      "'systemctl enable --now etcfs-sync' %s, so later changes will not be "
@@ -31,7 +36,7 @@ static enum cli_exit unit_run(struct session *session, const char *command)
 enum cli_exit unit_start(struct session *session)
 {
 	if (boot_has_systemd())
-		return unit_run(session, "exec systemctl --quiet enable --now " UNIT);
+		return unit_run(session, SYSTEMCTL("--quiet", "enable", "--now", UNIT), NULL);
 	if (serve_is_running() || session->invocation->dry_run)
 		return EXIT_OK;
 	return command_fail(EXIT_OK, "systemd is not running, so the sync service was not started; to sync later "
@@ -44,14 +49,14 @@ enum cli_exit unit_enable(struct session *session)
 	struct arena *arena = session->arena;
 	const char *root = session->invocation->root;
 	if (root == NULL && boot_has_systemd())
-		return unit_run(session, "systemctl --quiet enable " UNIT " && systemctl start --no-block " UNIT);
-	const char *systemctl = arena_format(arena, "systemctl --root=%s", synced_quote(root ?: "/", arena));
-	const char *query = arena_format(arena, "%s is-enabled " UNIT, systemctl);
-	if (unit_passes(query, arena) || (root == NULL && serve_is_running()))
+		return unit_run(session, SYSTEMCTL("--quiet", "enable", UNIT), SYSTEMCTL("start", "--no-block", UNIT));
+	const char *place = arena_format(arena, "--root=%s", root ?: "/");
+	const struct shell_job query = {.words = SYSTEMCTL(place, "is-enabled", UNIT), .has_answer = true};
+	const struct shell_result state = shell_run(&query, arena);
+	if (state.failure == NULL || (root == NULL && serve_is_running()))
 		return EXIT_OK;
-	if (unit_passes(session->invocation->dry_run ? arena_format(arena, "%s | grep -qx disabled", query)
-	                                             : arena_format(arena, "%s enable " UNIT, systemctl),
-	                arena)) {
+	if (session->invocation->dry_run ? strcmp(state.answer, "disabled\n") == 0
+	                                 : unit_passes(SYSTEMCTL(place, "enable", UNIT), arena)) {
 		session->has_changed = true;
 		return EXIT_OK;
 	}
