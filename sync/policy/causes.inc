@@ -55,7 +55,7 @@ CAUSE(EXPOSED, "was-exposed", RULE, WHEN_UNDONE, PUSH | PULL | REVOCATION,
       "Review the change, because a user may have made it.",
       "it changed while users other than root could write to a parent directory")
 CAUSE(GENERATED, "generated", RULE, WHEN_UNDONE, PUSH | PULL, "Exclude the file with --except.",
-      "every reload rewrites it, so it looks like a generated file; exclude it with --except")
+      "every reload rewrites it, or the check does, so it looks like a generated file; exclude it with --except")
 CAUSE(REPLACED_BY_LINK, "replaced-by-link", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Put the real files back, or sync the link's target.",
       "it was replaced with a symbolic link here, and other machines would receive only the link, not its target")

@@ -55,11 +55,29 @@ static void commands_end(struct round *round, uint64_t began_ms, const struct sh
 		round->watcher->runs(round->watcher->argument, 0);
 }
 
+static struct reload_run commands_begin_run(const struct round *round)
+{
+	return (struct reload_run){.began_ns = disk_now_ns(),
+	                           .was_quiet = generated_is_quiet(&round->state.names, clock_wall_ns())};
+}
+
+/* Without a preview, a check can write below the path, and each of its runs would then cause the next one. So if files
+ * have changed during a check, it counts as a part of the reload, whose output sync/policy/generated.h finds. */
 static struct shell_result commands_run_checks(struct round *round, const struct preview *preview)
 {
 	uint64_t began_ms = commands_begin(round, checks_count(round->synced));
+	struct reload_run run = commands_begin_run(round);
 	struct shell_result result = checks_run(round->synced, preview, &round->arena);
+	run.ended_ns = clock_wall_ns();
 	commands_end(round, began_ms, &result);
+	if (preview != NULL || checks_count(round->synced) == 0 || reload_count(round->synced) == 0 ||
+	    source_unrest_ms(&round->source) == 0)
+		return result;
+	if (round->has_writing_check)
+		round->state.reload.ended_ns = run.ended_ns;
+	else
+		round->state.reload = run;
+	round->has_writing_check = true;
 	return result;
 }
 
@@ -234,8 +252,8 @@ static void commands_run_reload(struct round *round)
 	if (state->verification.phase == VERIFY_IDLE && !is_retry)
 		commands_note_stopped(round);
 	uint64_t began_ms = commands_begin(round, reload_count(round->synced));
-	state->reload = (struct reload_run){.began_ns = disk_now_ns(),
-	                                    .was_quiet = generated_is_quiet(&state->names, clock_wall_ns())};
+	if (!round->has_writing_check)
+		state->reload = commands_begin_run(round);
 	const struct reload_result result = reload_run(round->synced, &state->units, &round->arena);
 	commands_note_reload(round, &result);
 	commands_end(round, began_ms, &result.shell);

@@ -69,6 +69,7 @@ struct round {
 	Etcfs__Control__Preview *preview;  /* NULL: no file can be accepted */
 	bool has_used_probe, has_baseline; /* see sync/round/tests.c */
 	bool uses_reserve;                 /* it has released the path's reserve of disk space */
+	bool has_writing_check;            /* files have changed during a check of this round */
 	bool is_over_quota;                /* the quota has refused a change of this round */
 	struct arena arena;
 };

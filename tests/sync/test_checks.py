@@ -150,6 +150,14 @@ def a_check_may_write_beside_the_files(site):
         until(lambda: site[1].etcfs("get", "/app/main") == "new\n", ARRIVAL_SECONDS, "it is sent")
 
 
+def a_file_that_the_check_keeps_rewriting_is_held(site):
+    options = "--check 'test ! -e $ROOT/writes || date +%N >/etc/app/stamp' --reload /bin/true"
+    with site.syncing(1, APP, options) as (a,):
+        a.settle().sh("touch $ROOT/writes; echo new >app/main")
+        a.wait_cause("/etc/app/stamp", "generated")
+        until(lambda: site[1].etcfs("get", "/app/main") == "new\n", ARRIVAL_SECONDS, "the edit is sent")
+
+
 def edit_apply_and_together_check_on_the_mount_and_in_etc(site):
     mount = site[1] / "app"
     with site.machines(1) as (a,):
