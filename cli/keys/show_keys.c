@@ -110,8 +110,10 @@ static enum cli_exit keys_check_umask(const struct invocation *invocation, const
 	const Etcfs__Control__GetResponse *present;
 	if ((request->umask & (S_IRGRP | S_IROTH)) == 0 || invocation->arguments[0][0] != '/')
 		return EXIT_OK;
-	TRY_EXIT(client_ask(invocation, "status", &status.base, arena, &node));
-	if (strverscmp(node->version, "0.9") >= 0 ||
+	enum err err = client_try(invocation, "status", &status.base, arena, &node); /* Not every client may ask. */
+	if (err == ERR_UNREACHABLE)
+		return EXIT_NO_CONNECTION;
+	if (err != ERR_OK || strverscmp(node->version, "0.9") >= 0 ||
 	    client_try(invocation, "get", &get.base, arena, &present) != ERR_NOT_FOUND)
 		return EXIT_OK;
 	return command_fail(EXIT_FAILED,

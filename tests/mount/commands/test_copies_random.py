@@ -161,21 +161,20 @@ class Trees:
         expect(not access and not states, "\n".join([*self.log, f"the trees differ in {access} and in {states}"]))
 
 
-def the_commands_give_the_same_access_as_the_mount(cluster):
-    os.chmod(cluster.folder, 0o755)
-    os.chmod(cluster[1].folder, 0o755)
-    allowed = set()
-    for seed in range(FIRST, LAST + 1):
+def _case_of(seed):
+    def case(cluster):
+        os.chmod(cluster.folder, 0o755)
+        os.chmod(cluster[1].folder, 0o755)
         os.umask(0o022)
         trees = Trees(cluster[1], seed)
-        trees.log.append(f"TEST_SEEDS={seed}-{seed}")
         os.umask(0)
+        expect(("n0", 1001, "r") in _access(trees.commanded), "the users can reach the mount")
         for _ in range(STEPS):
             trees.chance.choice([trees.together, trees.together, trees.archive, trees.write, trees.apply])()
             trees.expect_equal()
-        allowed |= {right for _, _, right in _access(trees.commanded)}
-    expect("r" in allowed, "the users can reach the mount")
+    case.__name__ = f"seed_{seed}"
+    return case
 
 
 if __name__ == "__main__":
-    run(SteadyCluster(1), the_commands_give_the_same_access_as_the_mount, needs=["setfacl"])
+    run(SteadyCluster(1), *map(_case_of, range(FIRST, LAST + 1)), needs=["setfacl"])
