@@ -40,6 +40,7 @@ libcli_a_SOURCES = \
 	cli/diff/difference.c cli/diff/difference.h \
 	cli/diff/lines.c cli/diff/lines.h \
 	cli/diff/log.c cli/diff/log.h \
+	cli/diff/log_filter.c cli/diff/log_filter.h \
 	cli/diff/patch.c cli/diff/patch.h \
 	cli/files/apply.c \
 	cli/files/edit.c \

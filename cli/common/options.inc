@@ -196,9 +196,15 @@ OPTION(OPT_MESSAGE, .name = "--message", .short_name = 'm', .argument = "TEXT", 
 OPTION(OPT_PATCH, .name = "--patch", .short_name = 'p', FIELD(patch),
        .help = "also show a diff of each change")
 OPTION(OPT_EDITS, .name = "--edits", FIELD(edits),
-       .help = "list edits, each with its net effect")
+       .help = "with --json, list edits instead of revisions")
 OPTION(OPT_REVISIONS, .name = "--revisions", FIELD(revisions),
        .help = "list every revision, including temporary files")
+OPTION(OPT_SINCE, .name = "--since", .argument = "WHEN", .type = ARG_TIME, FIELD(since),
+       .help = "only changes from this revision or time on")
+OPTION(OPT_UNTIL, .name = "--until", .argument = "WHEN", .type = ARG_TIME, FIELD(until),
+       .help = "only changes up to this revision or time")
+OPTION(OPT_AUTHOR, .name = "--author", .argument = "PATTERN", .type = ARG_TEXT, FIELD(author),
+       .help = "only changes whose user or login user matches")
 OPTION(OPT_GIT, .name = "--git", .argument = "DIR", .type = ARG_LOCAL_DIRECTORY, FIELD(git),
        .help = "export the history to this git repository instead")
 OPTION(OPT_ROLLED_BACK, .name = "--rolled-back", .argument = "yes|no", .type = ARG_TEXT, FIELD(rolled_back),

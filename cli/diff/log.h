@@ -3,10 +3,11 @@
 #pragma once
 
 #include "api/control/control.h"
-#include "cli/common/command.h"
+#include "cli/diff/log_filter.h"
 
 /* Prints at most `wanted` changes. *ret_has_any: the path has a history. */
-enum cli_exit log_show_revisions(const struct invocation *invocation, int64_t wanted, bool *ret_has_any) MUST_USE;
+enum cli_exit log_show_revisions(const struct invocation *invocation, const struct log_filter *filter, int64_t wanted,
+                                 bool *ret_has_any) MUST_USE;
 void log_print_message(struct bytes rest, int indent, struct arena *arena);
 /* Removes the events that are about other accounts. */
 void log_select_account(const char *account, Etcfs__Control__Change *change);

@@ -271,16 +271,17 @@ static enum cli_exit showing_print(struct showing *showing, struct edit edit)
 	return command_flush();
 }
 
-enum cli_exit edits_show(struct edit_reader *reader, int64_t limit, bool *ret_has_any)
+enum cli_exit edits_show(struct edit_reader *reader, const struct log_filter *filter, int64_t limit, bool *ret_has_any)
 {
 	struct showing showing = {.reader = reader};
 	enum cli_exit status = EXIT_OK;
 	while (status == EXIT_OK && showing.shown < limit) {
 		struct edit edit;
 		status = edit_reader_next(reader, &edit);
-		if (status != EXIT_OK || edit.count == 0)
+		if (status != EXIT_OK || edit.count == 0 || log_filter_has_ended(filter, edit.changes[edit.count - 1]))
 			break;
-		status = showing_print(&showing, edit);
+		if (log_filter_shows(filter, edit.changes[edit.count - 1]))
+			status = showing_print(&showing, edit);
 	}
 	*ret_has_any = showing.shown != 0 || showing.folded != 0;
 	showing_print_folded(&showing);

@@ -2,10 +2,12 @@
 /* The view of etcfs log that lists edits. */
 #pragma once
 
+#include "cli/diff/log_filter.h"
 #include "cli/history/reader.h"
 
-/* Prints at most `limit` edits. *ret_has_any: the path has a history. */
-enum cli_exit edits_show(struct edit_reader *reader, int64_t limit, bool *ret_has_any) MUST_USE;
+/* Prints at most `limit` edits. The filter judges each by its last change. *ret_has_any: the path has a history. */
+enum cli_exit edits_show(struct edit_reader *reader, const struct log_filter *filter, int64_t limit,
+                         bool *ret_has_any) MUST_USE;
 /* Prints the revisions, the time, the author and the messages. */
 void edit_print_heading(const struct edit_reader *reader, const struct edit *edit);
 /* "41-56", or "41" for a single revision. */

@@ -38,7 +38,7 @@ struct invocation {
 	const char *passphrase_file, *from, *with;
 	const char *as, *on_conflict, *test_timeout, *stopped_if;
 	const char *only, *rolled_back;
-	const char *message, *git, *edit;
+	const char *message, *git, *edit, *since, *until, *author;
 	const char *stages, *bake, *stage_timeout, *approval_timeout;
 	const char *account; /* the NAME after --users of log, diff and restore; NULL: all accounts */
 	/* These options can be repeated. Each array ends with a NULL. */

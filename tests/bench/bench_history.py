@@ -108,11 +108,11 @@ def _grow(cluster):
 
 
 def _commands(options, node):
-    commands = {"`log` of a directory": ("log", "/etc/d7"),
-                "`log --edits` of a directory": ("log", "--edits", "/etc/d7"),
+    commands = {"`log` of a directory": ("log", "--revisions", "-n", 20, "/etc/d7"),
+                "`log --edits` of a directory": ("log", "--edits", "-n", 20, "/etc/d7"),
                 "`undo --dry-run` of a directory": ("undo", "--dry-run", "/etc/d7"),
-                "`log` of a file that last changed a year ago": ("log", "/etc/rare"),
-                "`log` of all changes of a file": ("log", "--limit", 10**6, "/etc/d7/f7"),
+                "`log` of a file that last changed a year ago": ("log", "--revisions", "/etc/rare"),
+                "`log` of all changes of a file": ("log", "--revisions", "/etc/d7/f7"),
                 "`restore --at -180d --dry-run` of all files": ("restore", "--at", "-180d", "--dry-run", "/etc"),
                 "`backup`": ("backup", node.folder / "backup")}
     found = {f"{name}, s": statistics.median(_timed(partial(node.etcfs, *words)) for _ in range(options.rounds))
@@ -139,7 +139,7 @@ def _beside_former(options, node):
         former.options.update(initial_cluster=None, listen_peer_urls=former.peer_url)
         for side in former, node:
             _counted_bytes(side.ensure_running())
-        commands = (former, "log"), (node, "log", "--edits"), (node, "undo", "--dry-run")
+        commands = (former, "log"), (node, "log", "--edits", "-n", 20), (node, "undo", "--dry-run")
         log, edits, undo = map(statistics.median,
                                by_turns(options.rounds, *(partial(run, *words, "/etc/d7") for words in commands)))
     return {"`log --edits` : the former build's `log`": f"{edits / log:.1f}",

@@ -284,7 +284,8 @@ def the_former_command_line_goes_on_working(cluster):
     expect("/by-hand" in etcfs("log", "--limit", "1", "/by-hand"), "log")
     sh(logged_in(UID, f"{BUILDDIR / 'etcfs'} together -m why {cluster[1] / 'set'} touch {cluster[1] / 'set/why'}"))
     expect("why" not in (said := etcfs("log", "--limit", "1", "/set")).replace("/why", ""), f"log says {said}")
-    expect(said == cluster[1].etcfs("log", "--limit", "1", "/set"), "in a pipe, log prints what it did")
+    ours = cluster[1].etcfs("log", "--revisions", "--limit", "1", "/set")
+    expect([line.split(" for ")[0] for line in ours.splitlines()] == said.splitlines(), f"--revisions prints {ours}")
     expect("n2" in etcfs("members"), "members")
     etcfs("del", "/by-hand")
 

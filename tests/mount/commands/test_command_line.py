@@ -250,7 +250,7 @@ def the_log_shows_each_change_and_its_node(cluster):
     n1, n2 = cluster[1], cluster[2]
     save(n1 / "told", "x")
     revision = n1.status()["revision"]
-    text = n2.etcfs("log")
+    text = n2.etcfs("log", "--revisions")
     line = next((line for line in text.splitlines() if "told" in line), "")
     expect(str(revision) in line and "n1" in line, f"etcfs log says:\n{text}")
 

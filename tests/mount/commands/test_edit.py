@@ -85,7 +85,7 @@ def a_time_means_the_newest_revision_at_that_time(cluster):
 def the_log_of_a_directory_has_all_changes_below_it(cluster):
     n1 = cluster[1]
     sh("mkdir -p l/m && echo x > l/m/f && echo y > lm", cwd=cluster[2].mount)
-    said = n1.etcfs("log", "/l")
+    said = n1.etcfs("log", "--revisions", "/l")
     expect("/l/m/f" in said and " n2 " in said and "/lm" not in said, said)
     revision = json.loads(n1.etcfs("log", "--json", "--limit", "1", "/l/m/f"))["revision"]
     sh("rm -r l", cwd=n1.mount)

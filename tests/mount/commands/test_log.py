@@ -54,7 +54,7 @@ class Audited(SteadyCluster):
     def patch(self, script, path):
         """The output of log -p for the last change of the script, without the lines of events and the times."""
         self.sh(script)
-        said = self[1].etcfs("log", "-p", "--limit", 1, path)
+        said = self[1].etcfs("log", "--revisions", "-p", "--limit", 1, path)
         return re.sub(r"(?m)^ +\d+  20.*\n|\t.*", "", said).strip()
 
 
@@ -161,12 +161,13 @@ def each_command_keeps_its_message(cluster):
         expect(change["revision"] > before and (change["message"], change["login"]) == (TEXT, LOGIN), change)
         expect(cluster.audited(revision=change["revision"])["message"] == TEXT, "the audit log has the message")
     expect("\x1b" not in load(cluster.folder / "audit"), "the audit log has no control characters")
-    words = "log", "--limit", 1, "/why/a"
+    words = "log", "--revisions", "--limit", 1, "/why/a"
     plain = cluster[1].etcfs(*words)
-    expect(re.fullmatch(r" +\d+  \S+Z  n1        put     /why/a  by root \(0\)\n", plain), f"a pipe gets {plain!r}")
-    whole = f"{plain[:-1]} for games ({UID})\n{SHOWN}"
+    line = rf" +\d+  \S+Z  n1        put     /why/a  by root \(0\) for games \({UID}\)\n"
+    expect(re.fullmatch(line, plain), f"a pipe gets {plain!r}")
+    whole = plain + SHOWN
     exact = re.sub(r"\S+Z", change["time"], whole, count=1)
-    expect((said := typed(cluster[1], *words, "--revisions")) == exact, f"a terminal gets {said!r}")
+    expect((said := typed(cluster[1], *words)) == exact, f"a terminal gets {said!r}")
     expect((said := cluster[1].etcfs(*words, "-p")).startswith(whole + "--- /why/a"), f"-p prints {said!r}")
 
 
@@ -185,7 +186,7 @@ def a_message_is_for_those_who_see_the_whole_change(cluster):
                "etcfs together -m harmless mixed sh -c 'echo 2 >mixed/open'; "
                "etcfs together -m secret mixed sh -c 'echo 3 >mixed/open; echo secret >mixed/closed/a'")
     user = User(cluster[1])
-    for words in (["--json", "/mixed"], ["-p", "/mixed"], ["-p", "/mixed/open"]):
+    for words in (["--json", "/mixed"], ["--revisions", "-p", "/mixed"], ["-p", "/mixed"], ["-p", "/mixed/open"]):
         said = user.does("etcfs", "log", *words)
         expect("harmless" in said and "secret" not in said and "/closed/a" not in said, said)
     expect("-2\n+3\n" in said and "| secret" in cluster[1].etcfs("log", "-p", "/mixed/open"), said)

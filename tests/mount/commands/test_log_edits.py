@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """etcfs log groups the system calls of real tools into edits."""
 
+import json
 import re
 
 from edits import VIM, Team
@@ -34,7 +35,7 @@ def one_run_of_a_tool_is_one_edit(team):
         expect(f"{newest['first_revision']}-{newest['last_revision']}" == revisions, f"{script}: {newest}")
 
 
-def a_terminal_gets_edits_and_a_pipe_revisions(team):
+def a_terminal_and_a_pipe_get_the_same_edits(team):
     team.begin("mkdir sub; echo 1 | tee a b c sub/d")
     revisions = team.edit("sed -i s/1/2/ a; chmod 600 b; chown 5:54321 b; rm c; mv sub moved; echo stays >.e.swp")
     heading, *files, advice, _ = typed(team[1], "log", "-n", 1, team.key).replace(team.key, "").splitlines()
@@ -44,8 +45,8 @@ def a_terminal_gets_edits_and_a_pipe_revisions(team):
                      "  attrs    /b  mode 0644 -> 0600  owner root:root -> games:54321",
                      "  removed  /c", "  renamed  /sub/ -> /moved/", "  (1 temporary or unchanged file)"], files)
     expect("etcfs undo" in advice and "etcfs undo" not in team[1].etcfs("log", "--edits"), "only people get advice")
-    piped = team[1].etcfs("log", team.key)
-    expect(piped == team[1].etcfs("log", "--revisions", team.key) and "  delete  " in piped, piped)
+    piped = team[1].etcfs("log", "-n", 1, team.key).replace(team.key, "")
+    expect(piped.splitlines()[:len(files) + 1] == [heading, *files], piped)
     expect("  delete  " in typed(team[1], "log", "--revisions", team.key), "a terminal can have the revisions")
     expect(not re.search('"(before|after|operation)"', typed(team[1], "log", "--json", team.key)), "JSON is as before")
     team[1].etcfs("log", "--edits", "--revisions", status=2)
@@ -78,13 +79,39 @@ def the_printed_time_selects_that_version(team):
 def the_limit_does_not_change_the_edits(team):
     team.begin("etcfs together . touch $(seq 150)")
     for number in range(60):
-        save(team[1 + number % 3 % 2] / f"{team.key[1:]}/f{number % 7}", str(number))
+        save(team[1 + number % 3 % 2] / f"{team.key[1:]}/f{number % 3}", str(number))
     whole = team.edits("", "-n", 1000)
     expect(all(team.edits("", "-n", limit) == whole[:limit] for limit in (1, 2, 5, 11)), "a short log is a prefix")
     revisions = team[1].etcfs("log", "--json", "-n", 1000, team.key).count("\n")
     expect(sum(edit["revisions"] for edit in whole) == revisions, "each revision is in exactly one edit")
     expect(any(len(edit["files"]) == 150 for edit in whole), "JSON has all files of a large edit")
     expect("and 50 more" in typed(team[1], "log", "-n", 1000, team.key), "a terminal gets their number")
+    expect(team.edits() == whole and len(whole) > 20, "a pipe gets all edits")
+    expect(typed(team[1], "log", team.key).count("(before: ") == 20, "a terminal gets the last 20")
+
+
+def the_filters_select_by_time_revision_and_author(team):
+    team.begin("chmod 777 .")
+    user = User(team[1])
+    for number in range(9):
+        words = "put", f"{team.key}/f{number}", "text"
+        if number % 3 == 0:
+            user.does("etcfs", *words)
+        else:
+            team[1].etcfs(*words)
+
+    def listed(*words):
+        return "".join(re.findall(r"/f(\d)", team[1].etcfs("log", *words, team.key)))
+
+    changes = [json.loads(team[1].etcfs("log", "--json", "-n", 1, f"{team.key}/f{number}")) for number in (2, 7)]
+    for field in ("revision", "time"):
+        since, until = (change[field] for change in changes)
+        expect((found := listed("--since", since, "--until", until)) == "765432", f"by {field}: {found}")
+        expect(set(listed("--revisions", "--since", since, "--until", until)) == set(found), f"revisions by {field}")
+    expect(listed("--since", "1 hour ago") == "876543210", "a time before the history selects everything")
+    expect(listed("--author", "^gam") == "630" and listed("--author", "games", "-n", 2) == "63", "by author")
+    expect("no such changes" in team[1].etcfs("log", "--author", "absent", team.key, status=3), "nothing matches")
+    expect("--author" in team[1].etcfs("log", "--author", "[", status=2), "the pattern is refused")
 
 
 def a_user_sees_nothing_private(team):
@@ -99,7 +126,7 @@ def a_user_sees_nothing_private(team):
 
 if __name__ == "__main__":
     run(Team(), one_save_is_one_edit, other_ways_to_save_are_one_edit_too, one_run_of_a_tool_is_one_edit,
-        a_terminal_gets_edits_and_a_pipe_revisions, changes_that_leave_nothing_are_counted,
+        a_terminal_and_a_pipe_get_the_same_edits, changes_that_leave_nothing_are_counted,
         a_command_is_an_edit_by_itself, the_printed_time_selects_that_version, the_limit_does_not_change_the_edits,
-        a_user_sees_nothing_private, needs=["vim.tiny", "git", "rsync"],
-        essential=[one_save_is_one_edit, a_terminal_gets_edits_and_a_pipe_revisions])
+        the_filters_select_by_time_revision_and_author, a_user_sees_nothing_private, needs=["vim.tiny", "git", "rsync"],
+        essential=[one_save_is_one_edit, a_terminal_and_a_pipe_get_the_same_edits])

@@ -75,7 +75,7 @@ def a_busy_etcd_client_does_not_disturb_an_edit(team):
     team.begin("seq 9 >f")
     start = snapshot(team.top)["f"]
     with _writing(team, put, 5000):
-        expect(0 < _requests(team, "log --edits") < 4 and _requests(team, "undo --dry-run") < 20, "both read little")
+        expect(0 < _requests(team, "log -n 20") < 4 and _requests(team, "undo --dry-run") < 20, "both read little")
         sh(f"{VIM} -c 1d -c wq f", cwd=team.top)
         edit = next(edit for edit in team.edits("", "-n", 4000) if edit["revisions"] > 1)
         team.undo("--edit", f"{edit['first_revision']}-{edit['last_revision']}")
@@ -85,7 +85,7 @@ def a_busy_etcd_client_does_not_disturb_an_edit(team):
 def an_endless_burst_is_not_read_to_its_start(team):
     team.begin(":")
     with _writing(team, lambda number: save(team.top / "busy", str(number)), 12000):
-        expect(0 < _requests(team, "log --edits") < 12, "the log stops after a few pages")
+        expect(0 < _requests(team, "log -n 20") < 12, "the log stops after a few pages")
 
 
 if __name__ == "__main__":

@@ -66,7 +66,7 @@ def the_logs_show_each_change(cluster):
     n1.options["audit_log"] = audit
     n1.ensure_running().etcfs("profile", "add", "-m", "for the shop", "db", "/pg", "/odd\033name")
     n1.etcfs("profile", "remove", "db")
-    said = n1.etcfs("log", "--patch", "--limit", "2")
+    said = n1.etcfs("log", "--revisions", "--patch", "--limit", "2")
     for part in "delete  profile db  by root", "create  profile db: /odd", "name /pg  by root", "| for the shop":
         expect(part in said and "\033" not in said, f"{part}: {said}")
     expect("profile" not in n1.etcfs("log", "/", status=None), "they are no changes of files")

@@ -83,7 +83,7 @@ def files_keep_their_history_if_a_client_compacts(cluster):
     expect(load(past / "nginx/site") == "old" * 2000, "a file has its old content")
     expect(os.listdir(past / "registry") == ["pod"], "a key of Kubernetes is listed")
     expect(errno_of(load, past / "registry/pod") == errno.ENODATA, "but its content is gone")
-    expect(f" {old} " in n1.etcfs("log", "/registry"), "the log has its change")
+    expect(f" {old} " in n1.etcfs("log", "--revisions", "/registry"), "the log has its change")
     expect("no longer available" in n1.etcfs("get", "--revision", old, "/registry/pod", status=1), "get says so")
     said = n1.etcfs("diff", old, "now", "/", status=2)
     expect("/registry/pod: that version is no longer available" in said and "+new" in said, said)

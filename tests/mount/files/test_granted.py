@@ -65,7 +65,7 @@ def root_takes_no_key_from_a_granted_or_shared_directory(cluster):
         node.etcfs("undo", "--yes", f"{top}/demo")
         for key in "demo/config", "demo/leader":
             user.does("etcdctl", "put", f"{top}/{key}", "x")
-    expect("by root" in node.etcfs("log", "/granted/new/key"), "the log hides who has put the key")
+    expect("by root" in node.etcfs("log", "--revisions", "/granted/new/key"), "the log hides who has put the key")
     os.mkdir(node / "granted/roots")
     etcdctl.run(node, "put", "/granted/roots/key", "x")
     user.is_refused("etcdctl", "put", "/granted/roots/key", "y")

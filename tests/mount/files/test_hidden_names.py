@@ -84,7 +84,8 @@ def shows_only_public(said, way):
 
 def the_log_has_no_hidden_name(site):
     for path in ([], ["/"], ["/d"]):
-        shows_only_public(site.user.does("etcfs", "log", "--limit", 500, *path), f"log {path}")
+        for view in ("--edits", "--revisions"):
+            shows_only_public(site.user.does("etcfs", "log", view, *path), f"log {view} {path}")
     for folder in FOLDERS:
         keeps(site.user.run("etcfs", "log", f"/d/{folder}")[1], f"log {folder}")
     shows_only_public(site.user.does("cat", site.node / ".etcfs/log"), ".etcfs/log")

@@ -66,9 +66,9 @@ def the_log_of_a_file_agrees_with_the_log_of_its_directory(cluster):
                  "mv file away", "mv away file", "rm file", "ln -s other file", "mkdir was", "touch was/below",
                  "rm -r was", "touch was"):
         sh(f"{step} && echo >>other", cwd=node / "both")
-    everything = node.etcfs("log", "--limit", 1000, "/both").splitlines()
+    everything = node.etcfs("log", "--revisions", "/both").splitlines()
     for path in ("/both/file", "/both/link", "/both/was"):
-        found = {line.split()[0] for line in node.etcfs("log", "--limit", 1000, path).splitlines()}
+        found = {line.split()[0] for line in node.etcfs("log", "--revisions", path).splitlines()}
         wanted = {line.split()[0] for line in everything if path in line}
         expect(len(wanted) >= 3 and found == wanted, f"the revisions of {path} are {found}, not {wanted}")
 

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/diff/log_filter.h"
+
+#include <stdlib.h>
+
+#include "base/calendar.h"
+#include "base/clock.h"
+#include "base/proto.h"
+#include "base/when.h"
+#include "cli/common/authors.h"
+#include "client/node/client.h"
+
+/* Reading begins this long after --until. An edit that goes on beyond that time is then recognized, and left out instead
+ * of being shown in part. */
+enum { FILTER_MARGIN_S = 60 };
+
+/* If the node cannot find the time, as when it is older than the history, the whole log is searched. */
+static int64_t filter_find_start(const struct invocation *invocation, const struct moment *until, struct arena *arena)
+{
+	if (until->time_ns == 0)
+		return strtoll(until->when, NULL, 10) + 1;
+	const struct calendar_text later =
+	    calendar_rfc3339(until->time_ns + FILTER_MARGIN_S * (int64_t)CLOCK_NS_PER_S, 0);
+	const Etcfs__Control__TreeRequest request = {.base = PROTO_BASE(etcfs__control__tree_request),
+	                                             .path = proto_data(BYTES_LITERAL("/")),
+	                                             .until = proto_data(BYTES_LITERAL("/")),
+	                                             .when = (char *)later.text};
+	const Etcfs__Control__TreeResponse *page;
+	return client_try(invocation, "tree", &request.base, arena, &page) == ERR_OK ? page->revision + 1 : 0;
+}
+
+enum cli_exit log_filter_read(const struct invocation *invocation, struct arena *arena, struct log_filter *filter)
+{
+	if (invocation->since != NULL)
+		TRY_EXIT(moment_read_any(invocation->since, arena, &filter->since));
+	if (invocation->until != NULL) {
+		TRY_EXIT(moment_read_any(invocation->until, arena, &filter->until));
+		filter->before = filter_find_start(invocation, &filter->until, arena);
+	}
+	if (invocation->author == NULL)
+		return EXIT_OK;
+	filter->has_author = regcomp(&filter->author, invocation->author, REG_NOSUB) == 0;
+	return filter->has_author
+	           ? EXIT_OK
+	           : command_fail(EXIT_USAGE, "--author: '%s' is not a valid pattern for grep(1)", invocation->author);
+}
+
+void log_filter_fini(struct log_filter *filter)
+{
+	if (filter->has_author)
+		regfree(&filter->author);
+}
+
+/* Negative if the change is older than the moment, and positive if it is newer. */
+static int64_t filter_compare(const Etcfs__Control__Change *change, const struct moment *moment)
+{
+	struct when made;
+	if (moment->time_ns == 0)
+		return change->revision - strtoll(moment->when, NULL, 10);
+	return when_parse(change->time, 0, &made) == ERR_OK ? made.time_ns - moment->time_ns : 0;
+}
+
+bool log_filter_has_ended(const struct log_filter *filter, const Etcfs__Control__Change *change)
+{
+	return filter->since.when != NULL && filter_compare(change, &filter->since) < 0;
+}
+
+bool log_filter_shows(const struct log_filter *filter, const Etcfs__Control__Change *change)
+{
+	AUTO_ARENA struct arena arena = {0};
+	if (filter->until.when != NULL && filter_compare(change, &filter->until) > 0)
+		return false;
+	return !filter->has_author || regexec(&filter->author, author_name(change, &arena), 0, NULL, 0) == 0;
+}
