@@ -260,6 +260,15 @@ def the_restarts_of_a_loop_do_not_count_against_its_fix(way):
     service.wait_loaded("second")
 
 
+def a_service_that_has_hit_its_start_limit_is_started_for_its_fix(way):
+    service = Service(way, "Restart=on-failure", "[Unit]", "StartLimitIntervalSec=1h", "StartLimitBurst=3")
+    service.run("touch /run/NAME.busy && systemctl kill --signal KILL NAME")
+    service.wait("systemctl is-failed NAME", "systemd has given up")
+    service.run("rm /run/NAME.busy")
+    service.save("second")
+    service.run("etcfs rollout --wait /NAME && grep -x second /run/NAME.loaded")
+
+
 def a_service_that_exits_with_143_at_its_stop_stays_stopped(way):
     service = Service(way, "ExecStart=", "ExecStart=/bin/sh -c 'trap \"exit 143\" TERM; /opt/load start; "
                                          "sleep infinity & wait'")
@@ -414,6 +423,7 @@ def a_boot_reloads_nothing_and_only_a_copy_survives_a_typo(way):
 
 SIDE_BY_SIDE = (a_reload_that_hangs_fails_after_a_minute, a_slow_restart_is_neither_repeated_nor_reverted,
                 a_change_during_a_start_is_loaded_after_it, the_restarts_of_a_loop_do_not_count_against_its_fix,
+                a_service_that_has_hit_its_start_limit_is_started_for_its_fix,
                 a_service_that_exits_with_143_at_its_stop_stays_stopped,
                 a_failed_service_is_not_started_on_a_refused_file, a_good_save_is_checked_and_reloaded_once,
                 a_typo_is_reported_and_not_reloaded, a_typo_that_is_saved_during_the_check_never_reaches_the_service,
