@@ -51,7 +51,8 @@ static void units_show(struct words units, const char *property, struct words *v
 	const size_t count = sizeof command / sizeof *command;
 	const char **words = arena_zero(arena, count + units.count + 1, sizeof *words);
 	memcpy(words, command, sizeof command);
-	memcpy(words + count, units.all, units.count * sizeof *words);
+	for (size_t at = 0; at < units.count; at++)
+		words[count + at] = units.all[at];
 	const struct shell_result result =
 	    shell_run(&(struct shell_job){.words = words, .is_attended = true, .has_answer = true}, arena);
 	if (result.failure != NULL)

@@ -227,7 +227,7 @@ static void commands_note_reload(struct round *round, const struct reload_result
 {
 	struct state *state = &round->state;
 	const char *pending = commands_first_pending(round);
-	state->reload.ended_ns = clock_wall_ns() - (int64_t)result->idle_ms * CLOCK_NS_PER_MS;
+	state->reload.ended_ns = clock_wall_ns() - (int64_t)(result->idle_ms * CLOCK_NS_PER_MS);
 	if (pending != NULL)
 		state->reload.ended_ns += COMMANDS_PENDING_NS;
 	state->reload_is_due = result->must_repeat;
