@@ -132,6 +132,7 @@ libcli_a_SOURCES = \
 	cli/setup/setup_tell.c \
 	cli/setup/setup_use.c \
 	cli/sync/add.c \
+	cli/sync/advice.c cli/sync/advice.h \
 	cli/sync/change.c \
 	cli/sync/default_check.c cli/sync/default_check.h \
 	cli/sync/diff.c cli/sync/diff.h \
@@ -158,6 +159,7 @@ libcli_a_SOURCES = \
 	cli/undo/guess.c cli/undo/guess.h \
 	cli/undo/merge.c cli/undo/merge.h \
 	cli/undo/revert.c cli/undo/revert.h \
+	cli/undo/suspects.c cli/undo/suspects.h \
 	cli/undo/undo.c \
 	cli/undo/undo_request.c cli/undo/undo_request.h \
 	cli/undo/undo_select.c cli/undo/undo_select.h

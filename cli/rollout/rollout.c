@@ -22,6 +22,7 @@
 #include "cli/rollout/history.h"
 #include "cli/rollout/staged.h"
 #include "cli/rollout/tally.h"
+#include "cli/undo/suspects.h"
 #include "client/local/synced.h"
 #include "client/terminal/table.h"
 
@@ -32,9 +33,10 @@ enum {
 	ROLLOUT_AGAIN_MIN_MS = 20,
 	ROLLOUT_AGAIN_MAX_MS = 250,
 	ROLLOUT_COMMAND_COLUMNS = 30,
-	ROLLOUT_OBSERVERS_PER_MS = 20, /* so many make each pause a millisecond longer */
-	ROLLOUT_LOOK_PAUSES = 8,       /* of these longer ones, until all observers can have answered */
-	ROLLOUT_REASONS_MAX = 10,      /* of observers, without --observers */
+	ROLLOUT_OBSERVERS_PER_MS = 20,  /* so many make each pause a millisecond longer */
+	ROLLOUT_LOOK_PAUSES = 8,        /* of these longer ones, until all observers can have answered */
+	ROLLOUT_REASONS_MAX = 10,       /* of observers, without --observers */
+	ROLLOUT_SUSPECT_PATHS_MAX = 16, /* whose edits are listed after failed checks */
 };
 
 struct rollout {
@@ -343,6 +345,42 @@ static void rollout_explain_observers(const struct rollout *rollout, struct aren
 		command_fail(EXIT_FAILED, OBSERVERS_PARTIAL);
 }
 
+struct suspect_paths {
+	struct suspect_path {
+		struct bytes key;
+		int64_t passed_revision; /* The oldest that a failed machine knows, so that no cause is left out. */
+	} all[ROLLOUT_SUSPECT_PATHS_MAX];
+	size_t count;
+};
+
+static void rollout_note_suspects(struct suspect_paths *paths, const Etcfs__Control__RolloutRow *row)
+{
+	for (size_t at = 0; at < row->n_suspects; at++) {
+		struct suspect_path *path = paths->all;
+		while (path < paths->all + paths->count && !bytes_equal(path->key, proto_bytes(row->suspects[at])))
+			path++;
+		if (path == paths->all + ROLLOUT_SUSPECT_PATHS_MAX)
+			continue;
+		paths->count += path == paths->all + paths->count;
+		path->key = proto_bytes(row->suspects[at]);
+		if (path->passed_revision == 0 ||
+		    (row->passed_revision != 0 && row->passed_revision < path->passed_revision))
+			path->passed_revision = row->passed_revision;
+	}
+}
+
+static void rollout_print_suspects(const struct rollout *rollout)
+{
+	const Etcfs__Control__RolloutSummary *summary = &rollout->summary;
+	struct suspect_paths paths = {0};
+	for (size_t at = 0; at < summary->n_rows; at++)
+		rollout_note_suspects(&paths, summary->rows[at]);
+	for (size_t at = 0; summary->observers != NULL && at < summary->observers->n_rows; at++)
+		rollout_note_suspects(&paths, summary->observers->rows[at]);
+	for (size_t at = 0; at < paths.count; at++)
+		suspects_print(&rollout->invocation, paths.all[at].key, paths.all[at].passed_revision);
+}
+
 static enum cli_exit rollout_print(const struct rollout *rollout, struct arena *arena)
 {
 	const Etcfs__Control__RolloutSummary *summary = &rollout->summary;
@@ -367,6 +405,7 @@ static enum cli_exit rollout_print(const struct rollout *rollout, struct arena *
 			rollout_print_reason(summary->rows[at], arena);
 	if (summary->observers != NULL)
 		rollout_explain_observers(rollout, arena);
+	rollout_print_suspects(rollout);
 	staged_explain(&rollout->staged);
 	return summary->done ? EXIT_OK : EXIT_FAILED;
 }

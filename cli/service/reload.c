@@ -102,11 +102,6 @@ struct reload {
 	struct followed followed; /* the keys of the watch */
 	struct reload_changes changes;
 	struct rewrites rewrites;
-	char *changed; /* The path, or the key behind a link, that has changed last. NULL at first. */
-
-	int64_t good_revision; /* the latest one whose files have passed the checks; 0: unknown */
-	uint32_t bad_digest;   /* of the first files that have failed them since then */
-	unsigned bad_versions; /* 0, 1, or 2 for more */
 
 	/* From the node's latest status: */
 	char *node;       /* its name; NULL at first */
@@ -282,33 +277,18 @@ static void reload_keep_output(struct reload *reload, const struct shell_result 
 	         output + (size > TEE_BYTES_MAX ? size - TEE_BYTES_MAX : 0));
 }
 
-/* After a correction that has failed too, an undo would only bring back the first mistake. */
-static const char *reload_advise(const struct reload *reload, struct arena *arena)
-{
-	const char *key = synced_quote(reload->changed ?: table_escape(reload->path, 0, arena), arena);
-	if (reload->bad_versions < 2)
-		return arena_format(arena, "if the latest edit has caused it, run 'etcfs undo %.100s'", key);
-	if (reload->good_revision == 0)
-		return arena_format(arena, "find the last good revision with 'etcfs log %.100s', and restore it", key);
-	return arena_format(arena,
-	                    "to return to the last files that passed, run 'etcfs restore --at %" PRId64 " %.100s'",
-	                    reload->good_revision, key);
-}
-
 /* A check such as `sshd -t` cannot pass while its service is down, so the advice must not only blame the files. */
 static void reload_fail_check(struct reload *reload, const struct shell_result *result)
 {
 	AUTO_ARENA struct arena arena = {0};
 	const char *name = reload->target.unit;
 	const struct unit unit = name != NULL ? unit_peek(name, &arena) : (struct unit){0};
-	if (reload->bad_versions == 0)
-		reload->bad_digest = reload->followed.digest;
-	reload->bad_versions = reload->bad_digest != reload->followed.digest ? 2 : MAX(reload->bad_versions, 1);
 	reload->state = WATCHER_CHECK_FAILED;
 	reload_keep_output(reload, result);
 	snprintf(reload->failure.text, sizeof reload->failure.text,
-	         "%.200s, so the reload was skipped; correct the error, or %s%s", result->failure,
-	         reload_advise(reload, &arena),
+	         "%.200s, so the reload was skipped; correct the error, or undo one of the edits that 'etcfs rollout' "
+	         "lists%s",
+	         result->failure,
 	         policy_unit_is_down(&unit)
 	             ? arena_format(&arena,
 	                            "; if the check only needs the failed service, run 'systemctl restart %.80s'", name)
@@ -392,8 +372,6 @@ static bool reload_run_checked(struct reload *reload)
 		snprintf(reload->failure.text, sizeof reload->failure.text, "%s", RELOAD_KEEPS_CHANGING);
 		return true;
 	}
-	reload->good_revision = reload->report.state.seen;
-	reload->bad_versions = 0;
 	if (reload->target.unit != NULL && reload->checks[0] != NULL)
 		passed_add(reload->target.unit, reload->checks, reload->followed.digest);
 	if (reload->target.unit != NULL)
@@ -585,14 +563,6 @@ static bool reload_run_if_served(struct reload *reload)
 	return true;
 }
 
-static void reload_note_key(struct reload *reload, struct bytes key)
-{
-	AUTO_ARENA struct arena arena = {0};
-	free(reload->changed);
-	reload->changed =
-	    memory_dup_string(table_escape(scope_holds(reload->path, key) ? reload->path : key, 0, &arena));
-}
-
 /* A temporary file can be the cause of a failure, so after one, every event leads to a run. But if the runs themselves
  * keep writing files, the temporary ones are probably their own. */
 static void reload_add_events(struct reload *reload, const Etcfs__Control__Change *change)
@@ -610,7 +580,6 @@ static void reload_add_events(struct reload *reload, const Etcfs__Control__Chang
 		if (is_habit)
 			reload->changes.run_revision = 0;
 		reload_changes_add(&reload->changes, change->events[at]);
-		reload_note_key(reload, key);
 		reload_plan(reload, has_failed && !is_habit ? DUE_ALWAYS : DUE_IF_IT_MATTERS);
 	}
 }
@@ -724,7 +693,6 @@ enum cli_exit reload_follow(const struct invocation *invocation, struct bytes pa
 	reload_changes_clear(&reload.changes);
 	rewrites_fini(&reload.rewrites);
 	free(reload.node);
-	free(reload.changed);
 	followed_fini(&reload.followed);
 	return status;
 }

@@ -5,6 +5,7 @@
 
 #include "base/proto.h"
 #include "base/visible.h"
+#include "cli/sync/advice.h"
 #include "cli/sync/warnings.h"
 #include "client/terminal/table.h"
 #include "sync/service/serve.h"
@@ -116,90 +117,11 @@ static void show_path(const Etcfs__Control__SyncPath *path, struct arena *arena)
 		printf("  | %s\n", visible_string(line, arena));
 }
 
-static bool show_is_partly_applied(const Etcfs__Control__SyncPath *path)
-{
-	for (size_t at = 0; at < path->n_files; at++)
-		if (cause_find(path->files[at]->cause) == CAUSE_PARTLY_APPLIED)
-			return true;
-	return false;
-}
-
-/* These holds are about somebody's edit in the cluster, which only needs a correction. A push would discard it. */
-static bool show_has_refused_edit(const Etcfs__Control__SyncPath *path)
-{
-	for (size_t at = 0; at < path->n_files; at++) {
-		enum cause_code code = cause_find(path->files[at]->cause);
-		if (strstr(path->files[at]->reason, "'etcfs sync push'") != NULL) /* see refusal_decide() */
-			continue;
-		if (code == CAUSE_KEY_NOT_ROOTS || code == CAUSE_KEY_ACL || code == CAUSE_KEY_SETUID ||
-		    code == CAUSE_PRIVATE_IN_CLUSTER || code == CAUSE_OWNER_MISSING || code == CAUSE_BROKEN_LINK ||
-		    code == CAUSE_CHANGE_FAILS_CHECK)
-			return true;
-	}
-	return false;
-}
-
-static bool show_yields_to_pull(const Etcfs__Control__SyncPath *path)
-{
-	for (size_t at = 0; at < path->n_files; at++)
-		if (cause_yields_to(cause_find(path->files[at]->cause), OVERRIDE_PULL))
-			return true;
-	return false;
-}
-
-/* The remedy of each cause is given once, for the first file or path that has it. */
-static void show_remedy(ProtobufCBinaryData path, const char *cause, bool is_shown[CAUSES], struct arena *arena)
-{
-	enum cause_code code = cause_find(cause);
-	if (cause_rows[code].class != CLASS_WAIT && code != CAUSE_STANDBY && !is_shown[code])
-		fprintf(stderr, "What to do about %s: %s\n", table_escape(proto_bytes(path), 0, arena),
-		        cause_rows[code].advice);
-	is_shown[code] = true;
-}
-
-static void show_remedies(const Etcfs__Control__SyncSummary *summary, struct arena *arena)
-{
-	bool is_shown[CAUSES] = {0};
-	for (size_t at = 0; at < summary->n_paths; at++) {
-		const Etcfs__Control__SyncPath *path = summary->paths[at];
-		show_remedy(path->path, path->cause, is_shown, arena);
-		for (size_t file = 0; file < path->n_files; file++)
-			show_remedy(path->files[file]->path, path->files[file]->cause, is_shown, arena);
-	}
-}
-
-static void show_choices(const struct session *session, const Etcfs__Control__SyncPath *held, struct arena *arena)
-{
-	const char *path = table_escape(proto_bytes(held->path), 0, arena);
-	bool may_push = !session->cluster.facts.is_read_only && !session->cluster.facts.is_observer;
-	for (size_t at = 0; at < session->list.count; at++)
-		may_push &= !session->list.all[at].is_receive_only || strcmp(session->list.all[at].path, path) != 0;
-	if (!session->cluster.facts.has_quorum && !session->cluster.facts.is_observer) {
-		fprintf(stderr,
-		        "'etcfs sync diff', 'push' and 'pull' need a quorum. Until it is back, edit the file, or undo "
-		        "a change with:\n  etcfs restore --local --at TIME %s\n",
-		        path);
-		return;
-	}
-	may_push &= !show_has_refused_edit(held);
-	bool may_pull = show_yields_to_pull(held);
-	fprintf(stderr, "A file stays held until you fix the cause%s:\n",
-	        may_push || may_pull ? " or choose which version to keep. These commands also accept a single file"
-	                             : "");
-	fprintf(stderr, "  etcfs sync diff %s    show the differences\n", path);
-	if (may_push)
-		fprintf(stderr, "  etcfs sync push %s    keep this machine's version%s\n", path,
-		        show_is_partly_applied(held) ? ", which deletes the rejected lines on all machines" : "");
-	if (may_pull)
-		fprintf(stderr, "  etcfs sync pull %s    keep the cluster's version\n", path);
-}
-
 enum cli_exit show_summary(struct session *session)
 {
 	Etcfs__Control__SyncSummary *summary = &session->summary;
 	const struct invocation *invocation = session->invocation;
 	AUTO_ARENA struct arena arena = {0};
-	const Etcfs__Control__SyncPath *example = NULL;
 	enum cli_exit status = EXIT_OK;
 	summary->serves = serve_is_running();
 	if (invocation->json)
@@ -210,13 +132,9 @@ enum cli_exit show_summary(struct session *session)
 			show_path(path, &arena);
 		if (strcmp(path->state, "held") == 0)
 			status = EXIT_FAILED;
-		if (strcmp(path->state, "held") == 0 && path->n_files != 0 && example == NULL)
-			example = path;
 	}
 	fflush(stdout);
 	if (!invocation->json)
-		show_remedies(summary, &arena);
-	if (example != NULL && !invocation->json)
-		show_choices(session, example, &arena);
+		advice_print(session);
 	return status;
 }

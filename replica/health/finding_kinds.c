@@ -38,7 +38,7 @@ const struct finding_row finding_rows[FINDING_KINDS] = {
                                .needs_member = true},
     [FINDING_CHECK_FAILED] = {"check_failed",
                               FINDING_ASK_ROLLOUT
-                              "if a change has caused it, correct the change or take it back with 'etcfs undo'; if the "
+                              "it also lists the edits that may have caused it, and how to undo each; if the "
                               "test was already failing, start or repair the service (for a standby, see "
                               "--stopped-if in 'etcfs sync add --help')",
                               .needs_member = true},

@@ -10,7 +10,8 @@ enum { NOTHING = OVERRIDE_NOTHING, PUSH = OVERRIDE_PUSH, PULL = OVERRIDE_PULL, R
 
 const struct cause_row cause_rows[CAUSES] = {
     [CAUSE_NONE] = {.code = ""},
-#define CAUSE(name, code, class, end, ...) [CAUSE_##name] = {code, CLASS_##class, ENDS_##end, __VA_ARGS__},
+#define CAUSE(name, code, class, end, overrides, advice, ...)                                                          \
+	[CAUSE_##name] = {code, CLASS_##class, ENDS_##end, overrides, advice, .message = __VA_ARGS__},
 #include "sync/policy/causes.inc"
 #undef CAUSE
 };
@@ -38,4 +39,17 @@ enum cause_code cause_find(const char *code)
 	while (found != CAUSE_NONE && strcmp(cause_rows[found].code, code) != 0)
 		found--;
 	return found;
+}
+
+const char *cause_advice(enum cause_code code, enum cause_role role)
+{
+	const struct cause_row *row = &cause_rows[code];
+	return role == CAUSE_ROLE_RECEIVES && row->without_push != NULL ? row->without_push : row->advice;
+}
+
+bool cause_offers(enum cause_code code, enum cause_role role, enum cause_override command)
+{
+	const struct cause_row *row = &cause_rows[code];
+	unsigned possible = role == CAUSE_ROLE_PUBLISHES ? OVERRIDE_PUSH | OVERRIDE_PULL : OVERRIDE_PULL;
+	return row->class != CLASS_WAIT && (row->overrides & ~row->unadvised & possible & command) != 0;
 }

@@ -45,6 +45,11 @@ struct cause_row {
 	unsigned overrides;
 	const char *advice;
 	const char *message; /* each {word} stands for a detail */
+	/* Overrides that are not offered, because the hold would return, or somebody's edit would be discarded. */
+	unsigned unadvised;
+	const char
+	    *without_push; /* The advice for a machine that cannot publish. It is set if `advice` names a push. */
+	bool blames_edit;  /* An edit in the cluster is the likely cause, so undoing that edit is a way out. */
 };
 extern const struct cause_row cause_rows[CAUSES];
 
@@ -61,6 +66,13 @@ struct cause cause_of(enum cause_code code);
 struct cause cause_format(struct arena *arena, enum cause_code code, const char *const *details);
 /* Looks up the code that programs see. CAUSE_NONE: there is no such code. */
 enum cause_code cause_find(const char *code);
+
+/* Observers, read-only members and paths with --receive-only only receive. */
+enum cause_role { CAUSE_ROLE_PUBLISHES, CAUSE_ROLE_RECEIVES };
+/* What to do about the cause on such a machine. */
+const char *cause_advice(enum cause_code code, enum cause_role role);
+/* Whether to offer this command there: OVERRIDE_PUSH or OVERRIDE_PULL. If so, it ends the hold. */
+bool cause_offers(enum cause_code code, enum cause_role role, enum cause_override command);
 
 static inline bool cause_is(struct cause cause, enum cause_class class)
 {

@@ -2,7 +2,7 @@
 /*
  * Every cause for which sync holds a file or a path, or lets it wait. sync/policy/cause.h explains the columns:
  *
- *     CAUSE(NAME, "code", class, what ends it, what overrides it, "what to do", "message")
+ *     CAUSE(NAME, "code", class, what ends it, what overrides it, "what to do", "message", further fields)
  *
  * Scripts depend on the codes and on the messages, so neither may change. "A synced change" in architecture.md shows
  * how to find the code that raises a cause. The tables in docs/sync-holds.md are checked against this file.
@@ -19,29 +19,36 @@ CAUSE(OTHER_CLUSTER, "cluster-restored", RULE, WHEN_EQUAL, PUSH | PULL,
       "Push the newest files, then run 'etcfs sync accept'.",
       "it differs from the cluster's version, and the cluster was restored, rolled back or replaced; run 'etcfs sync "
       "push' on the machine that has the newest files, and then 'etcfs sync accept' on a member to update the other "
-      "machines")
+      "machines",
+      .without_push = "Push the newest files on a machine that publishes, then run 'etcfs sync accept'.")
 CAUSE(REMOVED_HERE, "removed-here", RULE, WHEN_FIXED, PUSH | PULL, "Pull to get the files back, or push the deletion.",
-      "the synced path or all of its files were removed here")
+      "the synced path or all of its files were removed here",
+      .without_push = "Pull to get the files back.")
 CAUSE(REMOVED_IN_CLUSTER, "removed-in-cluster", RULE, WHEN_FIXED, PUSH | PULL,
       "Push to bring the files back, or pull on each machine.",
-      "the synced path or all of its files were removed in the cluster")
+      "the synced path or all of its files were removed in the cluster",
+      .without_push = "Push on a machine that publishes to bring the files back, or pull on each machine.")
 CAUSE(DISPLACED, "saved-while-replaced", RULE, BY_CHOICE, PUSH | PULL | REVOCATION,
       "Review your version in .kept, then push or pull.",
-      "it was saved here just as sync replaced it; your version is in /etc/etcfs-sync/.kept")
+      "it was saved here just as sync replaced it; your version is in /etc/etcfs-sync/.kept",
+      .without_push = "Review your version in .kept, then pull.")
 
 /* ---- a local change may be an accident ---- */
 CAUSE(DPKG, "changed-by-dpkg", RULE, WHEN_UNDONE, PUSH | PULL | REVOCATION,
       "Upgrade the other machines too. If the hold stays, push on one.",
-      "it changed here while dpkg was running, so the change may come from a package")
+      "it changed here while dpkg was running, so the change may come from a package",
+      .without_push = "Upgrade the other machines too. If the hold stays, push on a machine that publishes.")
 CAUSE(RPM, "changed-by-rpm", RULE, WHEN_UNDONE, PUSH | PULL | REVOCATION,
       "Upgrade the other machines too, then push on one.",
-      "it changed here while rpm or dnf was running, so the change may come from a package")
+      "it changed here while rpm or dnf was running, so the change may come from a package",
+      .without_push = "Upgrade the other machines too, then push on a machine that publishes.")
 CAUSE(REBOOT, "seen-after-reboot", RULE, WHEN_UNDONE, PUSH | PULL | REVOCATION,
       "Check that the file is complete, and choose a version.",
       "this change was first seen after a reboot, so it may be incomplete or unintended")
 CAUSE(BOOT_SCRIPT, "changed-during-boot", RULE, WHEN_UNDONE, PUSH | PULL | REVOCATION,
       "Pull and correct the boot script, or push.",
-      "it changed while the machine was booting, so the change may come from a boot script such as cloud-init")
+      "it changed while the machine was booting, so the change may come from a boot script such as cloud-init",
+      .without_push = "Pull, and correct the boot script.")
 CAUSE(DISK_FULL, "disk-was-full", RULE, WHEN_UNDONE, PUSH | PULL | REVOCATION,
       "Check that the file is complete, and choose a version.",
       "it changed while the disk was full, so it may be incomplete")
@@ -55,10 +62,12 @@ CAUSE(EXPOSED, "was-exposed", RULE, WHEN_UNDONE, PUSH | PULL | REVOCATION,
       "Review the change, because a user may have made it.",
       "it changed while users other than root could write to a parent directory")
 CAUSE(GENERATED, "generated", RULE, WHEN_UNDONE, PUSH | PULL, "Exclude the file with --except.",
-      "every reload rewrites it, or the check does, so it looks like a generated file; exclude it with --except")
+      "every reload rewrites it, or the check does, so it looks like a generated file; exclude it with --except",
+      .unadvised = PUSH | PULL)
 CAUSE(REPLACED_BY_LINK, "replaced-by-link", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Put the real files back, or sync the link's target.",
-      "it was replaced with a symbolic link here, and other machines would receive only the link, not its target")
+      "it was replaced with a symbolic link here, and other machines would receive only the link, not its target",
+      .unadvised = PUSH)
 CAUSE(EMPTIED, "hosts-emptied", RULE, WHEN_FIXED, PUSH | PULL, "Pull to get the lines of /etc/hosts back.",
       "it was emptied here, probably by accident")
 CAUSE(KEPT_OPEN, "kept-open", RULE, WHEN_FIXED, REVOCATION, "Stop the writing program, or exclude the file.",
@@ -98,7 +107,8 @@ CAUSE(EXCEPT_LIST, "except-is-a-list", RULE, WHEN_FIXED, PULL | REVOCATION, "Pas
 CAUSE(ACCESS_NAME, "would-skip-stages", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Rename it, or push it if it really controls access.",
       "its name makes it an access file, which would skip the rollout's stages, and users other than root can write to "
-      "its directory; rename it, or run 'etcfs sync push' if it really controls access")
+      "its directory; rename it, or run 'etcfs sync push' if it really controls access",
+      .without_push = "Rename it.")
 CAUSE(PRIVATE_KEY, "private-key", ERROR, WHEN_FIXED, PULL | REVOCATION,
       "Exclude it, or create it on the mount to share it.",
       "{finding}, which every member could read if published; exclude the file with --except")
@@ -108,41 +118,56 @@ CAUSE(REJECTED, "rejected-by-etcfsd", ERROR, WHEN_FIXED, PULL | REVOCATION, "Fix
 /* ---- the cluster's version cannot be applied ---- */
 CAUSE(KEY_NOT_ROOTS, "key-not-roots", RULE, WHEN_FIXED, PUSH, "Review it, and give it to root:root on the mount.",
       "its key in the cluster is not owned by root:root, so it is not trusted; if you trust its content, run 'chown "
-      "root:root' on it on the mount, and then set its owner in the synced directory; otherwise undo that change")
+      "root:root' on it on the mount, and then set its owner in the synced directory; otherwise undo that change",
+      .unadvised = PUSH)
 CAUSE(KEY_SHARED, "key-shared", RULE, WHEN_FIXED, PUSH, "Delete the key, and create the file on the mount.",
       "etcd clients can change its key in the cluster, so it is not trusted; delete the key and recreate the file on "
-      "the mount")
+      "the mount",
+      .unadvised = PUSH)
 CAUSE(KEY_ACL, "key-acl", RULE, WHEN_FIXED, PUSH | REVOCATION, "Remove the ACL on the mount.",
-      "its key in the cluster has an access control list, which cannot be synced; remove the ACL on the mount")
+      "its key in the cluster has an access control list, which cannot be synced; remove the ACL on the mount",
+      .unadvised = PUSH)
 CAUSE(KEY_SPECIAL, "key-special-file", RULE, WHEN_FIXED, PUSH, "Remove it on the mount.",
-      "it is not a regular file, a directory or a symbolic link")
+      "it is not a regular file, a directory or a symbolic link",
+      .unadvised = PUSH)
 CAUSE(KEY_SETUID, "key-setuid", RULE, WHEN_FIXED, PUSH | REVOCATION, "Clear the bit on the mount.",
-      "it has the setuid or setgid bit set, and such files cannot be synced")
+      "it has the setuid or setgid bit set, and such files cannot be synced",
+      .unadvised = PUSH)
 CAUSE(MASKED, "masked-in-cluster", RULE, WHEN_FIXED, PUSH, "Push the unit's real file.",
-      "the unit is masked or linked in the cluster, but such links are not synced; run 'etcfs sync push' on this file")
+      "the unit is masked or linked in the cluster, but such links are not synced; run 'etcfs sync push' on this file",
+      .without_push = "Push the unit's real file on a machine that publishes.")
 CAUSE(PRIVATE_IN_CLUSTER, "private-in-cluster", RULE, WHEN_FIXED, PUSH | REVOCATION,
       "Run 'chmod o+x' on that directory on the mount.",
       "its parent directory {key} in the cluster is private, but all users could read the file here; give secret "
-      "files a private mode of their own, and then run 'chmod o+x' on that directory on the mount")
+      "files a private mode of their own, and then run 'chmod o+x' on that directory on the mount",
+      .unadvised = PUSH)
 CAUSE(OWNER_MISSING, "owner-missing", RULE, WHEN_FIXED, PUSH | REVOCATION, "Create the missing user or group.",
-      "it is owned by {owner}, but that user or group does not exist on this machine; create the missing account")
+      "it is owned by {owner}, but that user or group does not exist on this machine; create the missing account",
+      .unadvised = PUSH)
 CAUSE(OWNER_UNKNOWN, "owner-unknown", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Push to keep the local owner, or pull to give it to root.",
       "its key in the cluster names no owner, but here it belongs to {owner}; run 'etcfs sync push' to publish this "
-      "version with its owner, or 'etcfs sync pull' to install the cluster's as root's")
+      "version with its owner, or 'etcfs sync pull' to install the cluster's as root's",
+      .without_push = "Pull to give it to root, or push its owner on a machine that publishes.")
 CAUSE(BROKEN_LINK, "link-target-missing", RULE, WHEN_FIXED, PUSH, "Create the link's target on this machine.",
-      "in the cluster it is a link to {target}, which does not exist on this machine")
+      "in the cluster it is a link to {target}, which does not exist on this machine",
+      .unadvised = PUSH)
 CAUSE(PARENT_HELD, "parent-held", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION, "Resolve the hold of the directory.",
-      "its parent directory is on hold")
+      "its parent directory is on hold",
+      .unadvised = PUSH | PULL)
 CAUSE(CLASH, "file-or-directory", RULE, WHEN_FIXED, PUSH | PULL, "Push or pull both names, or remove one.",
-      "a file and a directory would have the same name{obstacle}")
+      "a file and a directory would have the same name{obstacle}",
+      .without_push = "Pull both names, or remove one.")
 CAUSE(CANNOT_STAGE, "cannot-prepare", ERROR, WHEN_FIXED, PUSH, "Fix the SELinux policy, or create the owner.",
-      "{problem}")
+      "{problem}",
+      .unadvised = PUSH)
 CAUSE(MOUNT_POINT, "mount-point", ERROR, WHEN_FIXED, PUSH, "Unmount it, or exclude it.",
       "it is a mount point, or is on a separately mounted filesystem, so it cannot be replaced atomically; unmount "
-      "it, or exclude it with --except")
+      "it, or exclude it with --except",
+      .unadvised = PUSH)
 CAUSE(CANNOT_REPLACE, "cannot-replace", ERROR, WHEN_FIXED, PUSH, "Fix the error, such as an immutable flag.",
-      "cannot replace the file: {error}")
+      "cannot replace the file: {error}",
+      .unadvised = PUSH)
 CAUSE(CANNOT_KEEP, "cannot-back-up", ERROR, WHEN_FIXED, NOTHING, "Make room for /etc/etcfs-sync/.kept.",
       "cannot back up the old version of the file in /etc/etcfs-sync/.kept: {error}")
 
@@ -153,20 +178,26 @@ CAUSE(EDIT_NEEDS_HELD, "edit-needs-held-file", CHECK, WHEN_FIXED, PULL | REVOCAT
       "it was not published, because it depends on a file that is on hold; without that file, {failure}")
 CAUSE(TOGETHER, "checked-together", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Resolve the other hold, or push only this file.",
-      "it is checked together with {file}, which is on hold, so neither is published")
+      "it is checked together with {file}, which is on hold, so neither is published",
+      .without_push = "Resolve the other hold.")
 CAUSE(CHANGE_FAILS_CHECK, "change-fails-check", CHECK, WHEN_FIXED, PUSH, "Fix the change, or add what it needs here.",
-      "the cluster's change was not applied, because {failure}")
+      "the cluster's change was not applied, because {failure}",
+      .unadvised = PUSH, .blames_edit = true)
 CAUSE(PARTLY_APPLIED, "change-partly-applied", CHECK, WHEN_FIXED, PUSH, "Fix the lines that the check reports.",
-      "only a part of the cluster's change was applied, because with all of it, {failure}")
+      "only a part of the cluster's change was applied, because with all of it, {failure}",
+      .unadvised = PUSH, .blames_edit = true)
 CAUSE(CHANGE_FAILED_TEST, "change-failed-test", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Correct the change, or pull to install it without a test.",
-      "the cluster's version failed the test on this machine")
+      "the cluster's version failed the test on this machine",
+      .unadvised = PUSH, .blames_edit = true)
 CAUSE(EDIT_FAILS_TEST, "edit-fails-test", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Fix the file or the service, and start the service.",
       "it was not published, because the test fails both with and without this edit; it will be published once the "
-      "service runs with it and passes the test")
+      "service runs with it and passes the test",
+      .unadvised = PUSH)
 CAUSE(EDIT_STUCK, "edit-not-reverted", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION, "Fix the local file.",
-      "the edit failed the test, but could not be reverted; fix the file, or discard the edit with 'etcfs sync pull'")
+      "the edit failed the test, but could not be reverted; fix the file, or discard the edit with 'etcfs sync pull'",
+      .unadvised = PUSH)
 
 /* ---- templates ---- */
 CAUSE(TEMPLATE_UNMARKED, "template-unmarked", RULE, WHEN_FIXED, REVOCATION, "Run 'etcfs sync template' on the file.",
@@ -187,7 +218,8 @@ CAUSE(TEMPLATE_COPIED, "template-copied", RULE, WHEN_FIXED, PUSH | PULL, "Copy t
 CAUSE(TEMPLATE_DELETED, "template-deleted-here", RULE, WHEN_FIXED, PUSH | PULL,
       "Pull to get the file back, or push the deletion.",
       "it comes from a template, and was deleted or replaced here; run 'etcfs sync pull' to get it back, or 'etcfs "
-      "sync push' to delete the template on all machines")
+      "sync push' to delete the template on all machines",
+      .without_push = "Pull to get the file back.")
 CAUSE(TEMPLATE_MISSING, "template-missing", RULE, WHEN_FIXED, PULL, "Bring the template back with 'etcfs restore'.",
       "its template is missing from the cluster, and the local file has this machine's values; bring the template "
       "back with 'etcfs restore', or recreate it with 'etcfs edit'")
@@ -206,7 +238,8 @@ CAUSE(ACCESS_RETURNED, "access-returned", RULE, WHEN_FIXED, PUSH | PULL | REVOCA
       "publishing this change would restore access that was revoked on another machine")
 CAUSE(LAST_ADMINISTRATOR, "last-administrator", RULE, WHEN_FIXED, PUSH | PULL, "Add another administrator.",
       "this change would leave the machine without an administrator; {remedy}, or run 'etcfs sync pull --users "
-      "{account}' to apply it anyway")
+      "{account}' to apply it anyway",
+      .unadvised = PUSH)
 CAUSE(ACCOUNT_NAME_TAKEN, "account-name-taken", RULE, WHEN_FIXED, NOTHING, "Rename one account, or exclude it.",
       "this machine has a local account with the same name; rename one of them, or exclude the account with --except")
 CAUSE(ACCOUNT_ID_TAKEN, "account-id-taken", RULE, WHEN_FIXED, REVOCATION, "Change one of the IDs.",
@@ -214,26 +247,34 @@ CAUSE(ACCOUNT_ID_TAKEN, "account-id-taken", RULE, WHEN_FIXED, REVOCATION, "Chang
 CAUSE(DIRECTORY_HAS_NAME, "name-in-name-service", RULE, WHEN_FIXED, PUSH | REVOCATION,
       "Rename one account, or exclude it.",
       "its name is already used by an account from another name service (see /etc/nsswitch.conf); rename one of the "
-      "accounts, or exclude this one with --except")
+      "accounts, or exclude this one with --except",
+      .unadvised = PUSH)
 CAUSE(DIRECTORY_HAS_ID, "id-in-name-service", RULE, WHEN_FIXED, PUSH | REVOCATION,
       "Change the ID.",
-      "its ID is already used by an account from another name service (see /etc/nsswitch.conf); change the ID")
+      "its ID is already used by an account from another name service (see /etc/nsswitch.conf); change the ID",
+      .unadvised = PUSH)
 CAUSE(DIRECTORY_SILENT, "name-service-silent", RULE, WHEN_FIXED, PUSH | REVOCATION,
       "Repair the connection to LDAP or NIS.",
-      "cannot check whether its ID is in use, because a name service listed in /etc/nsswitch.conf is not responding")
+      "cannot check whether its ID is in use, because a name service listed in /etc/nsswitch.conf is not responding",
+      .unadvised = PUSH)
 CAUSE(ACCOUNT_DAMAGED, "account-key-damaged", RULE, WHEN_FIXED, PUSH, "Push from a machine that has the right line.",
-      "its entry in the cluster is damaged, or its ID is outside the synced range (1000 to 59999)")
+      "its entry in the cluster is damaged, or its ID is outside the synced range (1000 to 59999)",
+      .without_push = "Push the right line on a machine that publishes.")
 CAUSE(ACCOUNT_ID_RANGE, "account-id-range", RULE, WHEN_FIXED, PUSH, "Give the account an ID from 1000 to 59999.",
-      "its ID is outside the synced range (1000 to 59999)")
+      "its ID is outside the synced range (1000 to 59999)",
+      .unadvised = PUSH)
 CAUSE(SYSTEM_GROUP, "primary-group-is-local", RULE, WHEN_FIXED, PUSH | REVOCATION,
       "Choose another group, or list it in --groups.",
-      "its primary group is a local system group; choose another primary group, or list that group in --groups")
+      "its primary group is a local system group; choose another primary group, or list that group in --groups",
+      .unadvised = PUSH)
 CAUSE(GROUP_HELD, "primary-group-held", RULE, WHEN_FIXED, PUSH | REVOCATION, "Resolve the hold of the group.",
-      "its primary group is on hold")
+      "its primary group is on hold",
+      .unadvised = PUSH)
 CAUSE(ACCOUNT_PART_HELD, "account-part-held", RULE, WHEN_FIXED, REVOCATION, "Resolve the account's other hold.",
       "another entry for this account is on hold or missing")
 CAUSE(UID_REUSED, "uid-reused", ERROR, WHEN_FIXED, PUSH | REVOCATION, "Secure or move the deleted user's files.",
-      "it would reuse a deleted user's UID, and {problem}")
+      "it would reuse a deleted user's UID, and {problem}",
+      .unadvised = PUSH)
 
 /* ---- the whole path: the round ends early, and a later round that completes ends the hold ---- */
 CAUSE(BAD_ENTRY, "invalid-settings", ERROR, WHEN_FIXED, NOTHING, "Correct the path's file in /etc/etcfs-sync.",
@@ -250,7 +291,8 @@ CAUSE(BAD_KEY, "key-unusable", ERROR, WHEN_FIXED, NOTHING, "Correct the key or p
       "{problem}")
 CAUSE(NOT_IN_CLUSTER, "not-in-cluster", RULE, WHEN_FIXED, PUSH, "Push on the member that has the right files.",
       "{key} does not exist in the cluster, and a new machine never publishes its own files automatically; run 'etcfs "
-      "sync push {path}' on the member that has the correct files")
+      "sync push {path}' on the member that has the correct files",
+      .without_push = "Push the right files on a machine that publishes.")
 CAUSE(LOCAL_ERROR, "local-error", ERROR, WHEN_FIXED, NOTHING, "Free up space, or repair what the message names.",
       "{problem}")
 

@@ -7,6 +7,11 @@
 #include "sync/policy/join.h"
 #include "sync/policy/refusal.h"
 
+static bool files_keep_directory(const struct name *name)
+{
+	return name->facts.has_skipped[SIDE_LOCAL] || (name->facts.is_ignored && name_exists(name, SIDE_LOCAL));
+}
+
 /* The side has lost the path itself, or all of several files. A local file does not count if it is not synced, or if
  * it is new and seems to be the output of a reload. */
 static void files_mark_removal(struct names *names, enum side side)
@@ -22,6 +27,9 @@ static void files_mark_removal(struct names *names, enum side side)
 		             (name_exists(name, side) || (side == SIDE_LOCAL && name->facts.is_busy));
 		has_lost_top |= name->parent == NULL && name->base.mode != 0 && !name_exists(name, side);
 	}
+	/* No pull can remove a directory with a file that is not synced, so the hold would never end. */
+	if (side == SIDE_CLUSTER && had_files == 0 && names_have(names, files_keep_directory))
+		return;
 	if (side == SIDE_CLUSTER && HAS_BUG(SYNC_WIPE_APPLIED))
 		return;
 	if (has_lost_top || (had_files > 1 && !has_files) || HAS_BUG(SYNC_DELETIONS_HELD))

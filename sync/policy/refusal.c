@@ -100,15 +100,20 @@ static struct cause refusal_of_local_top(const struct policy *policy, const stru
 	return NO_CAUSE;
 }
 
+static struct cause refusal_of_role(const struct policy *policy)
+{
+	if (policy->cluster->is_observer)
+		return cause_of(CAUSE_OBSERVER);
+	if (policy->cluster->is_read_only)
+		return cause_of(CAUSE_READ_ONLY);
+	return policy->synced->is_receive_only ? cause_of(CAUSE_RECEIVE_ONLY) : NO_CAUSE;
+}
+
 static struct cause refusal_of_local(const struct policy *policy, struct name *name)
 {
 	const struct cluster_facts *cluster = policy->cluster;
-	if (cluster->is_observer)
-		return cause_of(CAUSE_OBSERVER);
-	if (cluster->is_read_only)
-		return cause_of(CAUSE_READ_ONLY);
-	if (policy->synced->is_receive_only)
-		return cause_of(CAUSE_RECEIVE_ONLY);
+	if (refusal_of_role(policy).code != CAUSE_NONE)
+		return refusal_of_role(policy);
 	if (refusal_would_expose(policy, name) &&
 	    refusal_pass_local(policy, name, cause_of(CAUSE_PRIVATE_HERE)).code != CAUSE_NONE)
 		return cause_of(CAUSE_PRIVATE_HERE);
@@ -241,7 +246,8 @@ void refusal_decide(const struct policy *policy, struct name *name)
 	memcpy(name->decision.refusals, name->facts.refusals, sizeof name->decision.refusals);
 	/* If the content is the same here, as after an import, a push discards nothing and publishes the owner. */
 	if (name->decision.refusals[SIDE_CLUSTER].code == CAUSE_KEY_NOT_ROOTS && name_exists(name, SIDE_LOCAL) &&
-	    version_has_content_of(&name->at[SIDE_LOCAL], &name->at[SIDE_CLUSTER]))
+	    version_has_content_of(&name->at[SIDE_LOCAL], &name->at[SIDE_CLUSTER]) &&
+	    refusal_of_role(policy).code == CAUSE_NONE)
 		name->decision.refusals[SIDE_CLUSTER].text =
 		    "its key in the cluster is not owned by root:root, so it is not trusted; run 'etcfs sync push' to "
 		    "replace the key, or delete it";

@@ -76,7 +76,7 @@ def nginx_follows_the_files_of_another_machine(site):
     # On a fast machine, the typo would be one edit with the mkdir above. A second save of a file always begins an edit.
     site[2].run("echo '# fine' >/etc.d/sites/bad.conf && echo typo >/etc.d/sites/bad.conf")
     for command in ("etcfs rollout /sites", "etcfs health"):
-        for text in ("bad.conf", "etcfs undo /sites"):
+        for text in ("bad.conf", "the edits that"):
             wait_for(site[1], command, text)
     paste(site[2], confirmed(block(SOFTWARE, "Bad edits", "etcfs undo")))
     site[1].run("etcfs rollout --wait /sites")

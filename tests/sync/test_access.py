@@ -253,7 +253,7 @@ def a_partly_applied_change_takes_sudo_only_from_those_who_were_removed(site):
             expect(site[1].etcfs("get", "/sudoers.d/team") == new, "nothing is published back")
 
 
-def a_local_edit_of_a_held_file_and_the_effect_of_a_push_are_reported(site):
+def a_local_edit_of_a_held_file_is_reported_and_no_push_is_offered(site):
     anna, bert, dora = (f"{name} ALL=ALL\n" for name in ("anna", "bert", "dora"))
     for is_partial in (False, True):
         with site.machines(1) as (a,):
@@ -262,7 +262,8 @@ def a_local_edit_of_a_held_file_and_the_effect_of_a_push_are_reported(site):
             save(site[1] / "sudoers.d/team", anna + bert + ("" if is_partial else dora) + WILDCARD)
             a.sync("add /etc/sudoers.d", status=1)
             said = a.sh("etcfs sync 2>&1", status=1)
-            expect("also has an edit" not in said and ("deletes the rejected lines" in said) == is_partial, said)
+            expect("also has an edit" not in said and "sync push" not in said and "etcfs rollout /sudoers.d" in said,
+                   said)
             a.sh(f"sed -i /bert/d {TEAM}; etcfs sync add /etc/sudoers.d", status=1)
             said = a.sync("", status=1)
             expect("also has an edit that is not published" in said, said)

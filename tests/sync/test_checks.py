@@ -3,11 +3,13 @@
 """Checks see the new files before anybody else does, and reloads come once, after all of them."""
 
 import os
+import re
 import sys
 
 from lib.harness import expect, save, sh, until
 from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS, Site, tree
+from lib.users import logged_in
 
 APP = "mkdir app; echo good >app/main; echo good >app/other"
 CHECK = "--check 'if grep -r bad /etc/app; then exit 3; fi'"
@@ -214,6 +216,28 @@ def only_check_true_lets_a_pull_past_a_failing_check(site):
         expect(a.text("app/main") == a.sh("cat $ROOT/seen") == "corrected", "it is installed and reloaded")
         said = a.sync("add --yes /etc/app --check 'podman exec proxy nginx -t'", status=2)
         expect("sees the installed files" in said and a.sync("list") == listed, f"the path keeps its check: {said}")
+
+
+def a_failed_check_lists_each_edit_with_its_own_undo(site):
+    """Anna's typo blocks Bert's urgent change. A mistake that has been undone already is no suspect."""
+    def edit(uid, script):
+        sh(logged_in(uid, script), cwd=site[1] / "app")
+    with site.syncing(1, APP, CHECK) as (a,):
+        edit(7000, "echo earlier >passed")
+        a.sh("etcfs rollout --wait /app")
+        edit(7001, "echo bad >main")
+        a.wait_cause("/etc/app/main", "change-fails-check")
+        edit(7002, "echo urgent >fix")
+        edit(7003, "echo oops >passed")
+        a.sh("etcfs undo --yes --check true /app/passed")
+        expect("etcfs rollout /app " in (said := a.sync("", status=1)) and "sync push" not in said, said)
+        said = a.sh("etcfs rollout --wait /app/fix", status=1)
+        listed = re.findall(r"uid (\d+) on n1: (\S+)\n +(etcfs undo .*)", said)
+        expect([each[:2] for each in listed] == [("7001", "/app/main"), ("7002", "/app/fix")] and
+               said.count("etcfs undo") == 2, said)
+        a.sh(f"{listed[0][2]} --yes; etcfs rollout --wait /app; grep urgent app/fix")
+        said = a.sh("echo bad >app/main; etcfs rollout --wait /app", status=1)
+        expect("etcfs undo" not in said and "sync push" not in a.sync("", status=1), f"a local edit is blamed: {said}")
 
 
 def a_failing_check_excuses_a_revocation_but_no_grant(site):

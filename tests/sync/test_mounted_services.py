@@ -140,16 +140,14 @@ def files_that_change_during_each_check_are_never_reloaded(site):
             a.sh("rm $ROOT/writes; echo other >app/conf; etcfs rollout --wait /app")
 
 
-def after_a_second_typo_the_advice_restores_the_last_good_files(site):
+def after_a_second_typo_both_edits_are_listed(site):
     with _machine(site) as a:
         a.sh("etcfs service add app --check '! grep typo /etc/app/conf'")
         with _watching(site, a):
-            said = a.sh("echo typo 1 >app/conf; etcfs rollout --wait /app", 1)
-            expect("'etcfs undo /app'" in said, said)
+            a.sh("echo typo 1 >app/conf; etcfs rollout --wait /app", 1)
             said = a.sh("echo typo 2 >app/conf; etcfs rollout --wait /app", 1)
-            advice = re.search(r"run '(etcfs restore --at \d+ /app)'", " ".join(said.split()))
-            expect(advice, said)
-            a.sh(f"{advice[1]} --yes; etcfs rollout --wait /app; grep -x good app/conf")
+            first, second = re.findall(r"etcfs undo --edit \S+ /app", said)
+            a.sh(f"{second} --yes; {first} --yes; etcfs rollout --wait /app; grep -x good app/conf")
 
 
 def add_names_a_dropped_path_and_tries_the_check_as_a_unit_would(site):

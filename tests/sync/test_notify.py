@@ -259,7 +259,7 @@ def the_check_of_a_service_is_not_quoted(_):
                        "--check", f"! grep -r typo {site[1].mount}", "/web"], subprocess.DEVNULL)
         stack.callback(watch.wait)
         stack.callback(watch.terminate)
-        said = _until_change(notifiers, "undo /web")
+        said = _until_change(notifiers, "rollout /web")
         expect("typo-secret" not in said, said)
         expect("typo-secret" in site[1].etcfs("rollout", "/web", status=1), "root still sees the output")
 

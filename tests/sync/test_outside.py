@@ -144,6 +144,15 @@ def a_skipped_key_does_not_hide_the_deletion_of_all_files(site):
         expect(sorted(os.listdir(site[1] / "app")) == ["main", "other"], "the cluster still has the files")
 
 
+def a_pull_ends_the_hold_of_a_removed_path_that_has_unsynced_files(site):
+    for own in f"{KEYGEN} ed25519 -f app/deploy", "touch app/local":
+        with site.machines(1) as (a,):
+            a.sh(f"mkdir app; touch app/main; {own}; etcfs sync add /etc/app --except local")
+            site[1].etcfs("del", "--recursive", "/app")
+            a.sync("pull --yes /etc/app")
+            expect(not a.holds() and a.text("app/main") is None and os.listdir(a / "app"), a.holds())
+
+
 def a_held_private_key_does_not_delay_a_revocation(site):
     with site.machines(1) as (a,):
         add = "etcfs sync add --yes /etc/app --check true"

@@ -81,7 +81,7 @@ def a_slow_service_gets_the_test_timeout(site):
         said = a.sh("echo bad >app/main; etcfs rollout --wait /app", status=1)
         expect("within the --test-timeout of 5s" in said, f"the failure names the option:\n{said}")
         expect("from 1s to 1h" in a.sync(f"add /etc/app {OPTIONS} --test-timeout 30", status=2), "it needs a unit")
-        expect("only be used with --test" in a.sync("add /etc/app --test-timeout 1m", status=2), "and a test")
+        expect("only be used with --test" in a.sync("add /etc/app --test= --test-timeout 1m", status=2), "and a test")
         slow = "! grep slow $ROOT/live || { echo >>$ROOT/runs; test $(wc -l <$ROOT/runs) -gt 12; }"
         a.sync(f"add /etc/app --reload '{RELOAD}' --test '{slow}' --test-timeout 1m", status=None)
         _wait_logged(a, "sync_serves", 2)

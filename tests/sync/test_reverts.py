@@ -152,7 +152,7 @@ def an_observers_pattern_is_named_overridden_and_dropped(cluster):
         save(cluster[1] / "app/other", "1")
         said = _rollout(cluster, "abort /app")
         expect("reverted: /app/other" in said and "reverted: /app/main" not in said, said)
-        cluster[1].etcfs(*re.search("run 'etcfs (restore .*?)'", said)[1].split(), "/app/main")
+        cluster[1].etcfs(*re.search("run 'etcfs (restore .*?)'", said)[1].split(), "--yes", "/app/main")
         _wait_state(cluster, "idle")
 
         observers[1].ensure_stopped()
@@ -261,7 +261,8 @@ def a_git_export_leaves_out_the_plans(cluster):
             _rollout(cluster, "abort /app")
             log = export("all.git")
             expect("etcfs-rollouts" not in log and "an administrator aborted" in log, log)
-        expect("etcfs-rollouts/app" in export("plans.git", "/etcfs-rollouts"), "they can still be asked for")
+        expect("etcfs-rollouts/app" in export("plans.git", "--with-secrets", "/etcfs-rollouts"),
+               "they can still be asked for")
 
 
 if __name__ == "__main__":

@@ -136,15 +136,29 @@ static bool account_add(struct machine *machine)
 	return finish(machine, user);
 }
 
-static bool account_delete(struct machine *machine)
+static void delete_user(struct machine *machine, const char *user)
 {
 	static const char *const paths[] = {PASSWD, SHADOW, GROUP, GSHADOW};
+	set_admin(machine, user, "");
+	for (size_t at = 0; at < COUNT_OF(paths); at++)
+		set_line(machine, paths[at], user, "");
+}
+
+static bool account_delete(struct machine *machine)
+{
 	const char *user = pick_victim(machine);
 	if (user != NULL)
-		set_admin(machine, user, "");
-	for (size_t at = 0; at < COUNT_OF(paths) && user != NULL; at++)
-		set_line(machine, paths[at], user, "");
+		delete_user(machine, user);
 	return finish(machine, user);
+}
+
+void accounts_delete_unpublished(struct machine *machine)
+{
+	for (size_t at = 0; at < COUNT_OF(people) && tools_can_run(machine); at++)
+		if (strstr(machine->report_text, FORMAT("[%s in " GROUP ": its ID is already used", people[at])) !=
+		        NULL &&
+		    view_get(checker_cluster_view(machine), FORMAT("/%s:passwd", people[at])).mode == 0)
+			delete_user(machine, people[at]);
 }
 
 static bool account_toggle_lock(struct machine *machine)

@@ -26,8 +26,19 @@ struct view checker_cluster_view(const struct machine *machine)
 	return seen->cluster;
 }
 
+/* "Never synced": a file that sync skips keeps its directory, even if the cluster has removed that. */
+static bool except_kept_directory(const struct machine *machine)
+{
+	if (checker_cluster_view(machine).count != 0 || checker_view(machine).count != 1)
+		return false;
+	const struct inode *top = disk_find(&machine->disk, world.setup.path);
+	return top != NULL && top->now.count != 0;
+}
+
 struct view checker_differences(const struct machine *machine)
 {
+	if (except_kept_directory(machine))
+		return (struct view){0};
 	return view_changes(checker_cluster_view(machine), checker_view(machine));
 }
 

@@ -35,5 +35,7 @@ int64_t events_retry_ns(void); /* by when that has happened */
 const struct file *edits_pick(const struct machine *machine);
 void accounts_install(struct machine *machine);
 void accounts_add_system_user(struct machine *machine, const char *name);
+/* Deletes the users that only this machine has, if it reports that their IDs are taken. */
+void accounts_delete_unpublished(struct machine *machine);
 bool fault_power_cut(struct machine *machine);
 void faults_back_up(struct machine *machine);

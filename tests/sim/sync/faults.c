@@ -380,7 +380,7 @@ static bool fault_clone(struct machine *machine)
 	disk_copy(&machine->disk, &machines->disk);
 	if (world_is(SHAPE_OUTSIDE))
 		disk_mount(&machine->disk, DATA_MOUNT);
-	machine->is_receive_only = false;
+	machine->is_receive_only = machine->node != NODE_MEMBER;
 	machine->excludes_generated = machines->excludes_generated;
 	rename_host(machine, machines->host);
 	disk_write(&machine->disk, "/etc/machine-id", FORMAT("%032u\n", machine->host), 0444);

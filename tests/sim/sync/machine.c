@@ -250,7 +250,7 @@ static void machine_add_options(const struct machine *machine, struct invocation
 	invocation->except[0] = machine->excludes_generated ? "*.gen" : NULL;
 	invocation->staged = setup->is_staged;
 	invocation->on_conflict = setup->on_conflict;
-	invocation->receive_only = machine->is_receive_only;
+	invocation->receive_only = machine->is_receive_only && machine->node == NODE_MEMBER;
 	invocation->is_named[OPT_STAGED] = invocation->is_named[OPT_RECEIVE_ONLY] = true;
 }
 
@@ -258,7 +258,7 @@ static void machine_add_options(const struct machine *machine, struct invocation
 static void machine_write_list(struct machine *machine, struct invocation *invocation)
 {
 	struct synced synced = machines[0].synced;
-	synced.is_receive_only = machine->is_receive_only;
+	synced.is_receive_only = machine->is_receive_only && machine->node == NODE_MEMBER;
 	disk_write(&machine->disk, IMPORT_LIST, synced_export(&(struct synced_list){&synced, 1}, &world.arena), 0600);
 	invocation->users = false;
 	invocation->arguments[0] = IMPORT_LIST;
@@ -302,6 +302,14 @@ bool machine_run(struct machine *machine, const char *word, const char *name)
 	world_trace(machine->label, "$ etcfs sync %s %s", word, invocation->arguments[0] ?: "");
 	world_count("command", word);
 	return true;
+}
+
+void machine_complete(struct machine *machine, const char *word, const char *name)
+{
+	check(machine_run(machine, word, name));
+	while (machine->command != NULL)
+		processes_run(50 * MS);
+	processes_run(200 * MS);
 }
 
 /* ---- what else the product asks of its machine ---- */

@@ -21,7 +21,9 @@ struct machine {
 	struct file scripted; /* what a late boot script has written; no name: nothing */
 	unsigned host;        /* the two digits that end its name and its address */
 	bool is_up, serves;
-	bool is_receive_only, excludes_generated;
+	enum { NODE_MEMBER, NODE_READ_ONLY, NODE_OBSERVER } node;
+	bool is_receive_only; /* It cannot publish, because of its node or else of --receive-only. */
+	bool excludes_generated;
 	struct synced synced; /* its entry in the list, as the service last read it; no path: there is none */
 	struct process *worker, *command;
 	const char *output; /* of the last command */
@@ -84,3 +86,5 @@ bool machine_is_writable(const struct machine *machine);
 /* Starts `etcfs sync WORD`, for the file with this name, or for the whole path if that is NULL. False: the machine is
  * down, or is still running another command. */
 bool machine_run(struct machine *machine, const char *word, const char *name);
+/* The same, but it must be possible, and returns a moment after the command has ended. */
+void machine_complete(struct machine *machine, const char *word, const char *name);

@@ -23,6 +23,8 @@ static struct {
 	const char *id;
 } node;
 
+struct node_faults node_faults;
+
 static const struct moment *node_now(void)
 {
 	return &node.history[node.count - 1];
@@ -47,6 +49,7 @@ static void node_append(int64_t revision, struct view keys)
 void node_reset(void)
 {
 	node.count = node.epoch = 0;
+	node_faults = (struct node_faults){0};
 	node.first_backup = 1;
 	node.compacted = 0;
 	node.id = "c0";
@@ -173,6 +176,12 @@ static Etcfs__Control__SyncEntry *entry_of(const struct file *key, struct arena 
 		entry_add_xattr(entry, SYNC_ATTR_OWNER, key->owner, arena);
 	if (key->removal != NULL)
 		entry_add_xattr(entry, sync_attr_removal(bytes_of_string(world.setup.key), arena), key->removal, arena);
+	if (node_faults.tainted_key == NULL || strcmp(key->name, node_faults.tainted_key) != 0)
+		return entry;
+	entry->uid = node_faults.taint == TAINT_OWNER;
+	entry->shared = node_faults.taint == TAINT_SHARED;
+	if (node_faults.taint == TAINT_ACL)
+		entry_add_xattr(entry, "system.posix_acl_access", "some entries", arena);
 	return entry;
 }
 
@@ -198,7 +207,7 @@ static enum err node_list(const Etcfs__Control__SyncListRequest *request, Etcfs_
 	page->revision = request->revision != 0 ? request->revision : node_revision();
 	page->seen_revision = node_revision();
 	page->seen_time_ns = node_now()->time_ns;
-	page->file_bytes_max = 1 << 20;
+	page->file_bytes_max = node_faults.file_bytes_max ?: 1 << 20;
 	page->gate = request->gate_of.len != 0 ? story_gate(current->machine, page->revision, arena) : NULL;
 	page->entries = arena_zero(arena, keys.count + 1, sizeof(void *));
 	for (EACH_FILE(key, keys))
@@ -297,6 +306,8 @@ static enum err send_write(const char *name, const Etcfs__Control__ApplyFile *fi
 static enum err node_send(const Etcfs__Control__SyncSendRequest *request, Etcfs__Control__SyncSendResponse *response)
 {
 	struct view base, watched, keys = node_keys();
+	if (node_faults.is_full)
+		return ERR_NO_SPACE;
 	TRY(node_read(request->cluster_id, request->base_revision, &base));
 	TRY(node_read(request->cluster_id, request->watched_revision, &watched));
 	if (tree_has_changed(watched, world.setup.key))
@@ -342,6 +353,15 @@ static enum err node_publish(const void *request, void *response)
 	return is_lost ? ERR_TIMEOUT : err;
 }
 
+/* The model has no copy that could lag, so an observer that is cut off cannot be asked for files, like a member. */
+static Etcfs__Control__Observing *node_observe(struct arena *arena)
+{
+	Etcfs__Control__Observing *observing = arena_take(arena, sizeof *observing);
+	*observing = (Etcfs__Control__Observing){.base = PROTO_BASE(etcfs__control__observing),
+	                                         .has_files = !current->machine->is_partitioned};
+	return observing;
+}
+
 static enum err node_answer(const char *method, const void *request, void *response, struct arena *arena)
 {
 	if (!node_is_connected())
@@ -352,6 +372,9 @@ static enum err node_answer(const char *method, const void *request, void *respo
 		status->revision = node_revision();
 		status->has_quorum = !current->machine->is_partitioned;
 		status->trouble = (char *)(status->has_quorum ? "" : "no quorum");
+		status->reads_only = current->machine->node == NODE_READ_ONLY;
+		if (current->machine->node == NODE_OBSERVER)
+			status->observing = node_observe(arena);
 		return ERR_OK;
 	}
 	if (strcmp(method, "sync_report") == 0 || strcmp(method, "rollout_forget") == 0 || strcmp(method, "plans") == 0)

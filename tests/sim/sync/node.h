@@ -4,6 +4,14 @@
 
 #include "tests/sim/sync/view.h"
 
+enum node_taint { TAINT_OWNER, TAINT_SHARED, TAINT_ACL };
+extern struct node_faults {
+	uint64_t file_bytes_max; /* 0: the default */
+	bool is_full;
+	const char *tainted_key; /* Sync must not trust this one; NULL: there is none. */
+	enum node_taint taint;
+} node_faults;
+
 void node_reset(void);
 /* Their names are whole keys, and the owner of a template begins with SYNC_ATTR_TEMPLATE. */
 struct view node_keys(void);

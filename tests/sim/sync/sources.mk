@@ -35,6 +35,7 @@ SYNC_SIM_SOURCES = \
 	tests/sim/sync/world.c tests/sim/sync/world.h
 SYNC_SIM_STORY = \
 	tests/sim/sync/accounts.c \
+	tests/sim/sync/advice.c tests/sim/sync/advice.h \
 	tests/sim/sync/checker.c \
 	tests/sim/sync/checker_cluster.c \
 	tests/sim/sync/checker_outcome.c \
@@ -56,3 +57,5 @@ tests_sim_sync_sim_LDADD = $(CLI_LIBS)
 QUICK_TESTS += tests/sim/sync/sim
 EXTRA_DIST += tests/sim/sync/bugs.sh
 QUICK_TESTS += tests/sim/sync/bugs.sh
+EXTRA_DIST += tests/sim/sync/advice.sh
+LONG_TESTS += tests/sim/sync/advice.sh

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "tests/sim/sync/advice.h"
 #include "tests/sim/sync/events.h"
 #include "tests/sim/sync/node.h"
 #include "tests/sim/sync/service.h"
@@ -87,9 +88,18 @@ static void story_write_files(struct machine *machine)
 		disk_write(disk, view_path("/b"), FORMAT("%s c\n%s d\n", word, word), world.setup.file_mode);
 }
 
+/* Whether there is a third machine whose node cannot publish. This draws no random number, so that the seeds in bugs.sh
+ * keep their stories. */
+static bool story_has_other_node(void)
+{
+	return world.outcome->seed % 4 == 0;
+}
+
 static void story_install(struct machine *machine)
 {
-	machine->is_receive_only = machine == &machines[2] && world_one_in(4);
+	if (machine == &machines[2] && story_has_other_node())
+		machine->node = world.outcome->seed % 16 == 0 ? NODE_READ_ONLY : NODE_OBSERVER;
+	machine->is_receive_only = (machine == &machines[2] && world_one_in(4)) || machine->node != NODE_MEMBER;
 	machine_install(machine, FORMAT("%c", (int)('A' + (machine - machines))));
 	if (world_is(SHAPE_OUTSIDE))
 		disk_mount(&machine->disk, DATA_MOUNT);
@@ -103,10 +113,7 @@ static void story_install(struct machine *machine)
 
 static void story_command(struct machine *machine, const char *word)
 {
-	check(machine_run(machine, word, NULL));
-	while (machine->command != NULL)
-		processes_run(50 * MS);
-	processes_run(200 * MS);
+	machine_complete(machine, word, NULL);
 }
 
 /* ---- waiting ---- */
@@ -179,6 +186,15 @@ static bool story_settle(void)
 
 /* ---- the administrator ---- */
 
+static void story_fix_local_files(struct machine *machine)
+{
+	const struct view files = checker_view(machine);
+	for (EACH_FILE(file, files))
+		if (strstr(file->content, LINE_BROKEN) != NULL)
+			disk_replace(&machine->disk, view_path(file->name),
+			             text_without_lines(file->content, LINE_BROKEN));
+}
+
 static void story_fix_causes(void)
 {
 	const struct view keys = node_keys();
@@ -187,8 +203,14 @@ static void story_fix_causes(void)
 			events_expect_retry();
 		machine->has_broken_check = machine->has_old_parser = machine->loses_answer = false;
 		machine->next_command_ns = 0;
-		if (strstr(machine->report_text, "create the missing account") != NULL)
+		if (strstr(machine->report_text, "create the missing account") != NULL) {
 			accounts_add_system_user(machine, "db");
+			events_expect_retry();
+		}
+		if (strstr(machine->report_text, "change one of the IDs, or delete one of the accounts") != NULL)
+			accounts_delete_unpublished(machine);
+		if (strcmp(machine->report->cause, "reload-postponed") == 0 && machine->report->n_files == 0)
+			story_fix_local_files(machine);
 		checker_see_edit(machine);
 	}
 	bool is_invalid = service_judge(machines, checker_cluster_view(machines))[0] != '\0';
@@ -233,7 +255,8 @@ static void story_advise(struct machine *machine, unsigned attempt)
 	else if (machine->report->preview != NULL && attempt < 2 && world_one_in(2))
 		story_accept(machine);
 	else if (machine->report->state >= ETCFS__CONTROL__FOLLOWED_STATE__held || machine->report->n_files != 0)
-		story_command(machine, attempt == 0 && story_may_push(machine) && world_one_in(2) ? "push" : "pull");
+		advice_choose(machine,
+		              attempt == 0 && story_may_push(machine) && world_one_in(2) ? PREFERS_PUSH : PREFERS_PULL);
 	if (machine->report->kept != 0)
 		story_command(machine, "ack");
 }
@@ -242,6 +265,8 @@ static void story_repair(void)
 {
 	for (unsigned attempt = 0; attempt < STORY_REPAIRS_MAX; attempt++) {
 		world_trace("story", "the administrator follows the advice");
+		for (EACH_MACHINE(machine))
+			advice_count(machine);
 		story_fix_causes();
 		for (EACH_MACHINE(machine))
 			story_advise(machine, attempt);
@@ -291,6 +316,8 @@ static void story_wipe_cluster(void)
 		if (checker_view(machine).count != files.count)
 			world_fail(PROMISE_ACCIDENTS_STAY, "%s has deleted files after the path was wiped",
 			           machine->label);
+	if (!world_is(SHAPE_HOSTS)) /* A pull would delete that file, with the machine's own names. */
+		story_repair();
 }
 
 /* All access is revoked, and then a machine that still has the files adds the path. */
@@ -329,9 +356,39 @@ static void story_make_mount_private(void)
 	for (unsigned left = 2 + world_below(5); left > 0; left--)
 		events_run_one(story_pause());
 	story_settle();
+	for (EACH_MACHINE(machine))
+		advice_count(machine);
 	node_chmod_root(0755);
 	if (!story_settle())
 		story_repair();
+}
+
+/* A rare hold must end by the remedy in its row, or by an offered command. */
+static void story_provoke_hold(void)
+{
+	const struct provocation *provocation = advice_pick_provocation();
+	struct machine *machine = &machines[machine_count - 1];
+	if (provocation == NULL)
+		return;
+	checker_excuse(EXCUSES_HOLDS, ALL_MACHINES, ALL_FILES, "provocation");
+	provocation->provoke(machine);
+	story_wait();
+	const char *cause = FORMAT("%s", machine->report->n_files != 0 ? machine->report->files[0]->cause : "");
+	if (cause[0] == '\0')
+		world_fail(PROMISE_NEVER_SILENT, "%s holds nothing, but reports %s", machine->label,
+		           machine->report_text);
+	advice_count(machine);
+	/* Such a machine has held the edit itself, which no remedy for the edit's other faults can change. */
+	bool needs_choice = strcmp(cause, "observer") == 0 || strcmp(cause, "read-only-member") == 0 ||
+	                    strcmp(cause, "receive-only") == 0;
+	if (!((needs_choice || world_one_in(2)) && advice_choose(machine, PREFERS_PUSH)))
+		provocation->remedy(machine);
+	events_expect_retry();
+	story_settle();
+	for (EACH_MACHINE(each))
+		if (!checker_is_level(each))
+			world_fail(PROMISE_NO_UNDESERVED_HOLD, "after the advice for %s, %s reports %s", cause,
+			           each->label, each->report_text);
 }
 
 static void story_end(void)
@@ -349,6 +406,8 @@ static void story_end(void)
 		story_revoke_all();
 	else if (world_is(SHAPES_ACCESS))
 		story_make_mount_private();
+	else
+		story_provoke_hold();
 }
 
 /* ---- the run ---- */
@@ -356,7 +415,7 @@ static void story_end(void)
 static void story_begin(void)
 {
 	story_choose_setup();
-	machine_count = 2 + world_one_in(3);
+	machine_count = 2 + (world_one_in(3) || story_has_other_node());
 	for (EACH_MACHINE(machine))
 		story_install(machine);
 	processes_run(3 * SECONDS);

@@ -25,6 +25,24 @@ static void each_code_names_one_cause(void **state)
 	assert_int_equal(cause_find("from-a-later-release"), CAUSE_NONE);
 }
 
+static void a_machine_that_cannot_publish_is_never_told_to_push(void **state)
+{
+	for (enum cause_code code = CAUSE_NONE + 1; code < CAUSES; code++) {
+		const char *advice = cause_advice(code, CAUSE_ROLE_RECEIVES);
+		if (strcasestr(advice, "push") != NULL && strstr(advice, "on a machine that publishes") == NULL)
+			fail_msg("%s needs without_push: %s", cause_rows[code].code, advice);
+		assert_false(cause_offers(code, CAUSE_ROLE_RECEIVES, OVERRIDE_PUSH));
+	}
+}
+
+static void no_push_is_offered_for_a_failed_check_or_test(void **state)
+{
+	for (enum cause_code code = CAUSE_NONE + 1; code < CAUSE_BAD_ENTRY; code++)
+		if (cause_rows[code].class == CLASS_CHECK || cause_rows[code].class == CLASS_TEST)
+			assert_false(cause_offers(code, CAUSE_ROLE_PUBLISHES, OVERRIDE_PUSH));
+	assert_true(cause_offers(CAUSE_CONFLICT, CAUSE_ROLE_PUBLISHES, OVERRIDE_PUSH));
+}
+
 static const char *tick(enum cause_code code, enum cause_override override)
 {
 	return cause_yields_to(code, override) ? "✓ " : "";
@@ -65,6 +83,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(details_are_filled_in_as_text),
 	    cmocka_unit_test(each_code_names_one_cause),
+	    cmocka_unit_test(a_machine_that_cannot_publish_is_never_told_to_push),
+	    cmocka_unit_test(no_push_is_offered_for_a_failed_check_or_test),
 	    cmocka_unit_test(the_manual_has_each_row_and_no_other),
 	};
 	return UNIT_RUN(tests);

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/sync/advice.h"
+
+#include <string.h>
+
+#include "api/control/scope.h"
+#include "base/proto.h"
+#include "client/terminal/table.h"
+
+enum { ADVICE_TRIES_MAX = 100 /* Each try looks at all held files, of which there can be 100,000. */ };
+
+struct advisee {
+	const Etcfs__Control__SyncPath *path;
+	enum cause_role role;
+	bool is_users;
+	struct arena *arena;
+};
+
+static struct advisee advisee_of(const struct session *session, const Etcfs__Control__SyncPath *path,
+                                 struct arena *arena)
+{
+	bool receives = session->cluster.facts.is_read_only || session->cluster.facts.is_observer;
+	for (const struct synced *synced = session->list.all; synced < session->list.all + session->list.count;
+	     synced++)
+		receives |=
+		    synced->is_receive_only && bytes_equal(bytes_of_string(synced->path), proto_bytes(path->path));
+	return (struct advisee){.path = path,
+	                        .role = receives ? CAUSE_ROLE_RECEIVES : CAUSE_ROLE_PUBLISHES,
+	                        .is_users = bytes_equal(proto_bytes(path->path), BYTES_LITERAL(SYNCED_USERS)),
+	                        .arena = arena};
+}
+
+static const char *advice_word(ProtobufCBinaryData path, struct arena *arena)
+{
+	return synced_quote(table_escape(proto_bytes(path), 0, arena), arena);
+}
+
+/* ---- the remedies ---- */
+
+/* Each remedy is given once, for the first file or path that needs it. */
+static void advice_print_remedy(const struct advisee *advisee, ProtobufCBinaryData place, const char *cause,
+                                const char *shown[CAUSES])
+{
+	enum cause_code code = cause_find(cause);
+	const char *advice = cause_advice(code, advisee->role);
+	if (cause_rows[code].class != CLASS_WAIT && code != CAUSE_STANDBY && shown[code] != advice)
+		fprintf(stderr, "What to do about %s: %s\n", table_escape(proto_bytes(place), 0, advisee->arena),
+		        advice);
+	shown[code] = advice;
+}
+
+/* ---- the commands ---- */
+
+/* A push or a pull decides every difference at or below its argument, including a colleague's change that is held or
+ * waits for its stage. A file whose directory is held only follows that directory. */
+static bool advice_suits_all(const struct advisee *advisee, enum cause_override command, struct bytes top)
+{
+	for (size_t at = 0; at < advisee->path->n_files; at++) {
+		const Etcfs__Control__SyncFile *file = advisee->path->files[at];
+		enum cause_code code = cause_find(file->cause);
+		if (scope_holds(scope_trim(top), proto_bytes(file->path)) && code != CAUSE_PARENT_HELD &&
+		    !cause_offers(code, advisee->role, command))
+			return false;
+	}
+	return true;
+}
+
+/* Returns what to pass to a push or a pull: the whole path if possible, and otherwise one file. NULL: the command would
+ * end no hold. Accounts are listed by their lines, which no command accepts. */
+static const char *advice_find_target(const struct advisee *advisee, enum cause_override command)
+{
+	const Etcfs__Control__SyncPath *path = advisee->path;
+	bool suits_path = advisee->is_users || advice_suits_all(advisee, command, proto_bytes(path->path));
+	for (size_t at = 0, tries = 0; at < path->n_files && tries < ADVICE_TRIES_MAX; at++) {
+		const Etcfs__Control__SyncFile *file = path->files[at];
+		if (!cause_offers(cause_find(file->cause), advisee->role, command))
+			continue;
+		if (suits_path || advice_suits_all(advisee, command, proto_bytes(file->path)))
+			return advice_word(suits_path ? path->path : file->path, advisee->arena);
+		tries++;
+	}
+	return NULL;
+}
+
+static bool advice_blames_edit(const Etcfs__Control__SyncPath *path)
+{
+	for (size_t at = 0; at < path->n_files; at++)
+		if (cause_rows[cause_find(path->files[at]->cause)].blames_edit)
+			return true;
+	return false;
+}
+
+static void advice_print_without_quorum(const struct advisee *advisee)
+{
+	fprintf(stderr, "'etcfs sync diff', 'push' and 'pull' need a quorum. Until it is back, edit the file");
+	if (advisee->role == CAUSE_ROLE_PUBLISHES && !advisee->is_users && !advisee->path->paused)
+		fprintf(stderr, ", or undo a change with:\n  etcfs restore --local --at TIME %s\n",
+		        advice_word(advisee->path->path, advisee->arena));
+	else
+		fputs(".\n", stderr);
+}
+
+static void advice_print_commands(const struct advisee *advisee, const struct cluster_facts *cluster)
+{
+	const Etcfs__Control__SyncPath *path = advisee->path;
+	const char *push = advice_find_target(advisee, OVERRIDE_PUSH),
+	           *pull = advice_find_target(advisee, OVERRIDE_PULL);
+	fprintf(stderr, "A file stays held until you fix the cause%s:\n",
+	        push != NULL || pull != NULL
+	            ? " or choose which version to keep. These commands also accept a single file"
+	            : "");
+	fprintf(stderr, "  etcfs sync diff %s    show the differences\n", advice_word(path->path, advisee->arena));
+	if (push != NULL)
+		fprintf(stderr, "  etcfs sync push %s    keep this machine's version\n", push);
+	if (pull != NULL)
+		fprintf(stderr, "  etcfs sync pull %s    keep the cluster's version\n", pull);
+	if (advice_blames_edit(path))
+		fprintf(stderr,
+		        "  etcfs rollout %s    %slist the edits that may have caused it, and how to undo each\n",
+		        advice_word(path->key, advisee->arena), cluster->is_observer ? "on a member, " : "");
+}
+
+void advice_print(const struct session *session)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const Etcfs__Control__SyncSummary *summary = &session->summary;
+	const struct cluster_facts *cluster = &session->cluster.facts;
+	const char *shown[CAUSES] = {0};
+	for (size_t at = 0; at < summary->n_paths; at++) {
+		const Etcfs__Control__SyncPath *path = summary->paths[at];
+		const struct advisee advisee = advisee_of(session, path, &arena);
+		advice_print_remedy(&advisee, path->path, path->cause, shown);
+		for (size_t file = 0; file < path->n_files; file++)
+			advice_print_remedy(&advisee, path->files[file]->path, path->files[file]->cause, shown);
+		if (strcmp(path->state, "held") != 0 || path->n_files == 0)
+			continue;
+		if (cluster->has_quorum || cluster->is_observer)
+			advice_print_commands(&advisee, cluster);
+		else
+			advice_print_without_quorum(&advisee);
+	}
+}
