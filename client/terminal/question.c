@@ -26,7 +26,10 @@ enum cli_exit question_ask(const struct invocation *invocation, const struct que
 	if (question_has_nobody(invocation) && question->refusal != NULL)
 		return command_fail(EXIT_FAILED, "%s", question->refusal);
 	if (question_has_nobody(invocation))
-		return command_fail(EXIT_FAILED, "nothing was changed; pass --yes to confirm: %s", question->text);
+		return command_fail(
+		    EXIT_FAILED,
+		    "nothing was changed, because nobody is there to answer \"%s\"; to confirm, pass --yes",
+		    question->text);
 	if (terminal_confirm(question->text))
 		return EXIT_OK;
 	return command_fail(EXIT_FAILED, "nothing was changed%s%s", question->advice != NULL ? "; " : "",
