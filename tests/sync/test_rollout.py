@@ -293,6 +293,7 @@ def a_rebuilt_member_is_not_done_until_it_syncs_or_gives_up_each_path(site):
 def the_page_stops_a_bad_change_at_the_first_machine(site):
     page = Page("docs/rollout.md")
     (wait,), (add, plan) = page.take("Waiting for a change"), page.take("Staged rollouts")
+    page.take("After a failed check")  # It shows only output, which test_checks.py covers.
     expect(all(item.has_run for item in page.items), "these are all commands of the page")
     with _following(site, 3) as (a, b, c):
         for machine in (a, b, c):

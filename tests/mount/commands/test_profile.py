@@ -74,17 +74,18 @@ def the_logs_show_each_change(cluster):
 
 
 def commands_for_all_files_leave_profiles_alone(cluster):
-    n1, empty = cluster[1], cluster.folder / "empty"
+    n1, source = cluster[1], cluster.folder / "source"
     revision = json.loads(n1.etcfs("put", "--json", "/motd", "hello"))["revision"]
     n1.etcfs("backup", cluster.folder / "early")
     n1.etcfs("profile", "add", "kept", "/motd")
     before = n1.etcfs("profile", "list")
-    empty.mkdir()
+    source.mkdir()
+    (source / "only").touch()
     n1.etcfs("export", "/", cluster.folder / "exported")
     expect("kept" not in sh(f"find {cluster.folder}/exported {n1.mount}/.etcfs/keys"), "a profile is no file")
     for path in ".etcfs:x%00etcfs.profile", ".etcfs:x%00etcfs.profile/mine":
         sh(f"mkdir {n1.mount}/.etcfs/keys/{path}", status=FAILED)
-    for words in (("apply", "--yes", "--delete", empty, "--to", "/"), ("restore", "--yes", "--at", revision, "/"),
+    for words in (("apply", "--yes", "--delete", source, "--to", "/"), ("restore", "--yes", "--at", revision, "/"),
                   ("del", "--yes", "--recursive", "/"), ("restore", "--yes", "--from", cluster.folder / "early", "/"),
                   ("compact", "--yes")):
         n1.etcfs(*words)
