@@ -209,7 +209,8 @@ static void expect_wrong_arguments(const struct command *command)
 		size_t kind = kind_of(argument + (argument[0] == '['));
 		if (kinds[kind].wrong != NULL)
 			expect_usage(line_of(command, at, kinds[kind].wrong));
-		if (strcmp(kinds[kind].name, "VALUE") != 0)
+		bool resets = command->amends && strcmp(kinds[kind].name, "PATH") == 0;
+		if (strcmp(kinds[kind].name, "VALUE") != 0 && !resets)
 			expect_usage(line_of(command, at, ""));
 	}
 }
@@ -230,6 +231,8 @@ static void expect_wrong_options(const struct command *command, bool asks_daemon
 		size_t kind = option->argument != NULL ? kind_of(option->argument) : 0;
 		if (option->argument != NULL)
 			line_add(&line, kinds[kind].wrong != NULL ? kinds[kind].wrong : "");
+		if (option->argument != NULL && kinds[kind].wrong == NULL && command->amends)
+			continue; /* An empty value resets the option. */
 		if (option->argument == NULL || is_used || (asks_daemon && kinds[kind].wrong != NULL))
 			expect_usage_of_options(command, line);
 	}

@@ -68,8 +68,8 @@ static void a_state_of_a_later_version_is_no_success(void **state)
 static void a_hold_of_another_file_counts_unless_all_holds_are_known(void **state)
 {
 	Etcfs__Control__Followed followed = answered(ETCFS__CONTROL__FOLLOWED_STATE__held, NOW);
-	followed.files =
-	    (Etcfs__Control__HeldFile *[]){&(Etcfs__Control__HeldFile){.key = proto_data(BYTES_LITERAL("/app/d"))}};
+	followed.files = (Etcfs__Control__HeldFile *[]){
+	    &(Etcfs__Control__HeldFile){.key = proto_data(BYTES_LITERAL("/app/d")), .cause = (char *)""}};
 	followed.n_files = followed.held = 1;
 	assert_string_equal(judge(followed, "/app/dd"), "done");
 	assert_string_equal(judge(followed, "/app/d/file"), "held");
@@ -81,7 +81,8 @@ static void a_hold_of_another_file_counts_unless_all_holds_are_known(void **stat
 static void a_hold_from_a_package_counts_only_if_the_cluster_has_changed_that_file(void **state)
 {
 	Etcfs__Control__Followed followed = answered(ETCFS__CONTROL__FOLLOWED_STATE__held, NOW);
-	Etcfs__Control__HeldFile file = {.key = proto_data(BYTES_LITERAL("/app/d")), .is_from_package = true};
+	Etcfs__Control__HeldFile file = {
+	    .key = proto_data(BYTES_LITERAL("/app/d")), .cause = (char *)"", .is_from_package = true};
 	followed.files = (Etcfs__Control__HeldFile *[]){&file};
 	followed.n_files = 1;
 	followed.held = followed.package_holds = 20;
