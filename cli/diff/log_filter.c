@@ -10,8 +10,8 @@
 #include "cli/common/authors.h"
 #include "client/node/client.h"
 
-/* Reading begins this long after --until. An edit that goes on beyond that time is then recognized, and left out instead
- * of being shown in part. */
+/* Reading begins this long after --until. An edit that goes on beyond that time is then recognized, and left out
+ * instead of being shown in part. */
 enum { FILTER_MARGIN_S = 60 };
 
 /* If the node cannot find the time, as when it is older than the history, the whole log is searched. */

@@ -254,7 +254,7 @@ static enum cli_exit choose_confirm(struct session *session)
 	const struct question question = {.text = removes ? "This deletes files. Continue?" : "Continue?"};
 	if (skips_stage)
 		command_warn("%s: the rollout has not released the latest change to this machine, but pull installs it "
-		             "immediately, and without a test; see 'etcfs rollout plan'",
+		             "immediately, and a failed test will not revert it; see 'etcfs rollout plan'",
 		             look->synced->path);
 	if (question_is_open(session->invocation) && (removes || skips_stage)) {
 		show_steps(look);

@@ -187,7 +187,7 @@ CAUSE(PARTLY_APPLIED, "change-partly-applied", CHECK, WHEN_FIXED, PUSH, "Fix the
       "only a part of the cluster's change was applied, because with all of it, {failure}",
       .unadvised = PUSH, .blames_edit = true)
 CAUSE(CHANGE_FAILED_TEST, "change-failed-test", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION,
-      "Correct the change, or pull to install it without a test.",
+      "Correct the change, or pull to install it despite the test.",
       "the cluster's version failed the test on this machine",
       .unadvised = PUSH, .blames_edit = true)
 CAUSE(EDIT_FAILS_TEST, "edit-fails-test", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION,

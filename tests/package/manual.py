@@ -95,8 +95,8 @@ def calls(page):
     code = [item.text for item in page.items] + [text.replace("\n", " ") for text in in_sentences]
     for text in code:
         for call in CALL.findall(text.replace("\\\n", " ")):
-            # The options in a quoted check belong to another program.
-            call = re.sub(r"--check '(?![^']*etcfs )[^']*'", "--check", call)
+            # The options in a quoted check or reload belong to another program.
+            call = re.sub(r"(--check|--reload) '(?![^']*etcfs )[^']*'", r"\1", call)
             yield call.replace("'", " ").replace('"', " ").split()
 
 
