@@ -58,8 +58,8 @@ def a_deleted_file_comes_back_with_a_warning(site):
         expect("/app/key has the group 105 from before owners were converted" in said, said)
     site.expect_readers("app/key")
     on(site[1], "etcfs owners names --yes")
-    said = on(site[2], f"etcfs undo --yes --edit {revision_of(site[1])} /app")
-    expect("1 file keeps its present owner" in said, said)
+    said = on(site[2], f"etcfs undo --yes --edit {revision_of(site[1])} /app", status=1)
+    expect("each file keeps its present owner" in said, said)
     site.expect_readers("app/key", "bind")
 
 
