@@ -345,6 +345,8 @@ class History:
             self.undo_removal_of_secret()
         elif self.chance.random() < 0.5:
             self.undo_behind_colleague()
+        if "two/link" in self.tree and "one/a" in self.tree:
+            self.undo_newest(self.edit(f"echo '{self.editor.line()}' >>two/link", "two/link"))
 
     def undo_removal_of_secret(self):
         store, remove, open_up = self.editor.leak(self.tree)

@@ -36,7 +36,8 @@ for cause in $causes; do
 			{ [ $role = observer ] && lists "$cause" "$not_on_observers $rarely_on_observers"; }; then
 			continue
 		fi
-		echo "$coverage" | grep -q "advice on .* $role: $cause\$" || { echo "no $role has had $cause"; status=1; }
+		echo "$coverage" | grep -q "advice on .* $role: $cause\$" ||
+			{ echo "no $role has had $cause"; status=1; }
 	done
 done
 [ -n "$causes" ] && exit $status
