@@ -134,7 +134,8 @@ CAUSE(KEY_SETUID, "key-setuid", RULE, WHEN_FIXED, PUSH | REVOCATION, "Clear the 
       "it has the setuid or setgid bit set, and such files cannot be synced",
       .unadvised = PUSH)
 CAUSE(MASKED, "masked-in-cluster", RULE, WHEN_FIXED, PUSH, "Push the unit's real file.",
-      "the unit is masked or linked in the cluster, but such links are not synced; run 'etcfs sync push' on this file",
+      "the unit is masked or linked in the cluster, but such links are not synced; run 'etcfs sync push' on this file "
+      "on a machine that publishes",
       .without_push = "Push the unit's real file on a machine that publishes.")
 CAUSE(PRIVATE_IN_CLUSTER, "private-in-cluster", RULE, WHEN_FIXED, PUSH | REVOCATION,
       "Run 'chmod o+x' on that directory on the mount.",
@@ -146,8 +147,8 @@ CAUSE(OWNER_MISSING, "owner-missing", RULE, WHEN_FIXED, PUSH | REVOCATION, "Crea
       .unadvised = PUSH)
 CAUSE(OWNER_UNKNOWN, "owner-unknown", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Push to keep the local owner, or pull to give it to root.",
-      "its key in the cluster names no owner, but here it belongs to {owner}; run 'etcfs sync push' to publish this "
-      "version with its owner, or 'etcfs sync pull' to install the cluster's as root's",
+      "its key in the cluster names no owner, but here it belongs to {owner}; run 'etcfs sync push' on a machine that "
+      "publishes to record the owner, or 'etcfs sync pull' to install the cluster's version as root's",
       .without_push = "Pull to give it to root, or push its owner on a machine that publishes.")
 CAUSE(BROKEN_LINK, "link-target-missing", RULE, WHEN_FIXED, PUSH, "Create the link's target on this machine.",
       "in the cluster it is a link to {target}, which does not exist on this machine",
