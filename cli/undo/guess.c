@@ -9,6 +9,7 @@
 #include "cli/service/followed.h"
 #include "client/local/synced.h"
 #include "client/node/client.h"
+#include "client/terminal/question.h"
 
 /* The page has the path's last change before that revision, if there is one. */
 static enum cli_exit guess_read_change(const struct revert *revert, struct bytes path, int64_t before,
@@ -101,10 +102,10 @@ enum cli_exit guess_check(const struct revert *revert)
 		return EXIT_OK;
 	TRY_EXIT(guess_doubt_link(revert, &doubt));
 	TRY_EXIT(guess_doubt_revert(revert, &doubt));
-	if (doubt != NULL && invocation->yes)
+	if (doubt != NULL && (invocation->yes || question_has_nobody(invocation)))
 		return command_fail(EXIT_FAILED,
-		                    "nothing was changed, because %s; to undo the edit shown, add --edit %s", doubt,
-		                    edit_name(&revert->edit, revert->arena));
+		                    "nothing was changed, because %s; to undo the edit shown, add %s--edit %s", doubt,
+		                    invocation->yes ? "" : "--yes ", edit_name(&revert->edit, revert->arena));
 	if (doubt != NULL)
 		command_warn("%s", doubt);
 	return EXIT_OK;

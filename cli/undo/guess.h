@@ -5,5 +5,5 @@
 
 #include "cli/undo/revert.h"
 
-/* Fails with --yes if the guess is doubtful, and otherwise warns. */
+/* If the guess is doubtful, it fails with --yes or if nobody can be asked, and otherwise warns. */
 enum cli_exit guess_check(const struct revert *revert) MUST_USE;

@@ -161,7 +161,10 @@ def an_undo_is_undone_only_with_a_range(team):
     for login, node, reason in ((7001, 1, ""), (7002, 1, "somebody else's undo"), (7001, 2, "your own undo")):
         said = sh(logged_in(login, f"{_undo_on(team[node])} -m {'x' * 4090} {team.key}"), status=int(bool(reason)))
         expect(load(team.top / "f") == "good\n" and reason in said, said)
-    team.undo(*said.split("add ")[-1].split(), team.key)
+    advice = said.split("add ")[-1].split()
+    said = team[1].etcfs("undo", team.key, status=1)
+    expect(said.split("add ")[-1].split() == ["--yes", *advice], f"a script learns that --yes is not enough: {said}")
+    team.undo(*advice, team.key)
     expect(load(team.top / "f") == "bad\n", "the advised option undoes the undo")
 
 
