@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/diff/log_filter.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "base/calendar.h"
@@ -29,10 +30,26 @@ static int64_t filter_find_start(const struct invocation *invocation, const stru
 	return client_try(invocation, "tree", &request.base, arena, &page) == ERR_OK ? page->revision + 1 : 0;
 }
 
+/* Otherwise, an empty answer would suggest that nothing has changed in all that time. The request lists no changes. */
+static void filter_warn_of_gap(const struct invocation *invocation, const struct moment *since, struct arena *arena)
+{
+	const Etcfs__Control__LogRequest request = {
+	    .base = PROTO_BASE(etcfs__control__log_request), .before = 1, .limit = 1, .details = true};
+	const Etcfs__Control__LogResponse *page;
+	if (client_try(invocation, "log", &request.base, arena, &page) != ERR_OK || page->start == NULL)
+		return;
+	const Etcfs__Control__HistoryStart *start = page->start;
+	if (since->time_ns != 0 ? since->time_ns < start->time_ns : strtoll(since->when, NULL, 10) < start->revision)
+		command_warn("the history only goes back to revision %" PRId64 " (%s), so older changes are missing",
+		             start->revision, moment_words(start->time_ns, clock_wall_ns(), arena));
+}
+
 enum cli_exit log_filter_read(const struct invocation *invocation, struct arena *arena, struct log_filter *filter)
 {
-	if (invocation->since != NULL)
+	if (invocation->since != NULL) {
 		TRY_EXIT(moment_read_any(invocation->since, arena, &filter->since));
+		filter_warn_of_gap(invocation, &filter->since, arena);
+	}
 	if (invocation->until != NULL) {
 		TRY_EXIT(moment_read_any(invocation->until, arena, &filter->until));
 		filter->before = filter_find_start(invocation, &filter->until, arena);

@@ -109,6 +109,7 @@ def the_filters_select_by_time_revision_and_author(team):
         expect((found := listed("--since", since, "--until", until)) == "765432", f"by {field}: {found}")
         expect(set(listed("--revisions", "--since", since, "--until", until)) == set(found), f"revisions by {field}")
     expect(listed("--since", "1 hour ago") == "876543210", "a time before the history selects everything")
+    expect("only goes back" not in team[1].etcfs("log", "--since", "-1h", team.key), "and nothing has been erased")
     expect(listed("--author", "^gam") == "630" and listed("--author", "games", "-n", 2) == "63", "by author")
     expect("no such changes" in team[1].etcfs("log", "--author", "absent", team.key, status=3), "nothing matches")
     expect("--author" in team[1].etcfs("log", "--author", "[", status=2), "the pattern is refused")

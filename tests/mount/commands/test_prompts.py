@@ -34,6 +34,9 @@ def compact_erases_only_what_was_confirmed(cluster):
     expect(kept() == ["old", "shown"], f"nothing was erased: {kept()}")
     typed(node, "compact", answer="y", meanwhile=lambda: saves("later", "latest"))
     expect(kept() == ["shown", "later", "latest"], f"saves during the question keep their history: {kept()}")
+    for since, is_cut in (("-1h", True), (revisions["old"], True), (revisions["later"], False)):
+        said = node.etcfs("log", "--since", since, "/file")
+        expect(("only goes back to" in said) == is_cut, f"a search says if it cannot go back to {since}: {said}")
 
 
 def _echoes(terminal):
