@@ -101,7 +101,10 @@ static enum cli_exit command_lock(const struct invocation *invocation, struct ar
 		return status;
 	int file = path_open(AT_FDCWD, name, (once != NULL ? O_RDWR : O_RDONLY) | O_CREAT, 0600);
 	if (file < 0)
-		return command_fail(EXIT_FAILED, "%s: %s", name, path_strerror(errno));
+		return command_fail(EXIT_FAILED, "%s: %s%s", name, path_strerror(errno),
+		                    errno == EACCES ? "; a lock file belongs to the user who creates it, so to share a "
+		                                      "lock, give its users access with chown and chmod"
+		                                    : "");
 	bool taken = false;
 	status = lock_take(file, invocation, &taken);
 	if (status != EXIT_OK || !taken)

@@ -16,6 +16,7 @@ from lib.cluster import BUILDDIR, Cluster
 from lib.harness import children, errno_of, expect, load, save, scaled, sh, until
 from lib.restarts import restart
 from lib.runner import run
+from lib.users import User
 
 SECONDS = 30
 FILES = 30
@@ -262,6 +263,8 @@ def a_job_of_all_machines_runs_once(cluster):
     save(cluster[1] / "job1", "2001-01-01T00:00:00Z n1\n")
     cluster[2].etcfs("lock", "--once", "1h", cluster[2] / "job1", f"echo later >> {log}")
     expect((cluster[2] / "job1").stat().st_mode & 0o777 == 0o600, "no other user can hold the lock")
+    said = User(cluster[2]).is_refused("etcfs", "lock", cluster[2] / "job1", "true")
+    expect("chown" in said, f"another user is told how to share it: {said}")
     expect(log.read_text().endswith("later\n"), "it runs again when the time is over")
     save(cluster[1] / "precious", "2001 things\n")
     said = cluster[1].etcfs("lock", "--once", "1h", cluster[1] / "precious", f"echo wrong >> {log}", status=1)
