@@ -56,9 +56,10 @@ const char *change_question_of_copy(const struct change *change, uint64_t change
 	if (removals == 0 && to != NULL)
 		return NULL;
 	return arena_format(change->arena,
-	                    "This will make %" PRIu64 " changes in the cluster under %s, including %" PRIu64
-	                    " deletions. %s",
-	                    changes, to ?: "the root", removals, ending);
+	                    "This will make %" PRIu64 " change%s in the cluster under %s, including %" PRIu64
+	                    " deletion%s. %s",
+	                    changes, changes == 1 ? "" : "s", to ?: "the root", removals, removals == 1 ? "" : "s",
+	                    ending);
 }
 
 enum cli_exit change_check_destination(const struct invocation *invocation)

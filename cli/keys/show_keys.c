@@ -165,6 +165,9 @@ const struct command cmd_put = {
             "With --ttl, the key expires unless you put it again in time, which lets a service register\n"
             "itself. With --lease, the key is deleted when that lease expires.\n"
             "\n"
+            "It runs no checks, and sync may hold a file that it has created. For a synced path, use etcfs\n"
+            "apply or etcfs edit instead.\n"
+            "\n"
             "KEY cannot be a directory, a symbolic link, a special file, or a path below a file. A key that\n"
             "does not start with '/' gets a warning, and appears only in .etcfs/keys/ on the mount.\n"
             "\n"
@@ -172,7 +175,7 @@ const struct command cmd_put = {
             "  mkdir -p /etc.d/services/web    # or the directory disappears with its last file\n"
             "  etcfs put --ttl 30s /services/web/$(hostname) 10.0.0.4:80\n"
             "  etcfs put /motd 'Back at noon.'\n"
-            "  etcfs put /nginx/site.conf < site.conf\n",
+            "  etcfs put /app/settings.json < settings.json\n",
 };
 
 /* ---- del ---- */
