@@ -10,6 +10,7 @@
 #include "sync/policy/outcome.h"
 #include "sync/policy/partial.h"
 #include "sync/policy/tree.h"
+#include "sync/policy/verify.h"
 
 enum { TRIAL_CHANGES_MAX = 4 /* of access files, checked separately in one round */ };
 
@@ -331,6 +332,7 @@ static enum err trial_excuses_restore(const struct policy *policy, const struct 
  *    checked again without those, as other machines would get them. If only that fails, they need a held file.
  *  - An incoming change is checked on top of the local files. Unpublished edits are left out only if the local files
  *    are already failing, because files that pass must not be broken by a change that only passes without them.
+ *    On a path with a test, the change is then held until they are fixed.
  *  - A check that already fails excuses only revocations and a restore. It may stop at its first error, so even the
  *    same output does not prove that a change is good. The checks run again before the reload.
  *  - If an incoming access file fails, the lines that it removes are still removed where the checks allow it, because
@@ -350,6 +352,10 @@ enum err trial_check(const struct policy *policy, enum step step, struct checker
 	if (has_others && trial.hides_local && (checker->has_passed || step == STEP_APPLY)) {
 		TRY(checker->run(checker->argument, &trial, &result, ret_problem));
 		code = step == STEP_PUBLISH ? CAUSE_EDIT_NEEDS_HELD : code;
+	}
+	if (result.failure == NULL && as_they_are.failure != NULL && policy->synced->tests.count != 0) {
+		verify_hold_untestable(policy, as_they_are.failure);
+		policy->state->output = as_they_are.output;
 	}
 	if (result.failure == NULL)
 		return ERR_OK;

@@ -452,6 +452,15 @@ void verify_hold_rejected(const struct policy *policy)
 			outcome_stop(name, cause_of(CAUSE_CHANGE_FAILED_TEST));
 }
 
+/* A reload needs local files that pass the checks. Without it, the change would fail its test, and get the blame. */
+void verify_hold_untestable(const struct policy *policy, const char *failure)
+{
+	FOR_EACH_NAME(name, policy->names)
+		if (verify_is_step(policy, name, STEP_APPLY))
+			outcome_stop(name, cause_with(policy->arena, CAUSE_RELOAD_POSTPONED, "test", failure));
+	tree_fit(policy->names);
+}
+
 bool verify_has_change(const struct policy *policy, enum step step)
 {
 	FOR_EACH_NAME(name, policy->names)

@@ -98,6 +98,8 @@ bool verify_judge(const struct policy *policy, const struct probe_result *result
 /* These two are passes of sync/policy/policy.c. */
 void verify_clear_way_for_access(const struct policy *policy);
 void verify_hold_rejected(const struct policy *policy);
+/* The incoming change passes the checks only without the local edits, with which they report `failure`. */
+void verify_hold_untestable(const struct policy *policy, const char *failure);
 
 /* After the checks: whether the steps in this direction have to be tested. Without a test, only incoming ones count. */
 bool verify_has_change(const struct policy *policy, enum step step);

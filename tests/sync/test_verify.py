@@ -91,6 +91,19 @@ def a_bad_change_is_reverted_once_and_a_fix_follows(site):
         expect(tree(a / "app") == tree(site[1] / "app"), "the whole change arrives with its fix")
 
 
+def a_refused_edit_does_not_fail_the_test_of_a_good_change(site):
+    with site.syncing(1, APP, f"{OPTIONS} --check '! grep -r typo /etc/app'") as (a,):
+        a.sh("echo typo >app/kind")
+        a.wait_cause("/etc/app/kind", "edit-fails-check")
+        save(site[1] / "app/main", "better\n")
+        a.wait_cause("/etc/app/main", "reload-postponed")
+        said = a.sh("etcfs rollout --wait /etc/app", status=1)
+        expect("until you fix the local files" in said and "etcfs undo" not in said, f"the typo is blamed:\n{said}")
+        expect(a.text("app/kind") == "typo\n" and _reloads(a) == ["good"], "nothing is reverted or reloaded")
+        a.sh("echo 2 >app/kind; etcfs rollout --wait /etc/app")
+        expect(_reloads(a)[-1] == "better" and site[1].etcfs("get", "/app/kind") == "2\n", "both changes pass")
+
+
 def a_failing_service_does_not_block_its_repair(site):
     with site.syncing(1, APP, OPTIONS) as (a,):
         a.sh("touch $ROOT/down")
