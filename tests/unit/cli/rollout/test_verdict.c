@@ -94,6 +94,24 @@ static void a_hold_from_a_package_counts_only_if_the_cluster_has_changed_that_fi
 	assert_string_equal(judge(followed, "/app"), "held");
 }
 
+static void a_failing_service_may_be_waiting_for_its_fix(void **state)
+{
+	Etcfs__Control__Followed followed = answered(ETCFS__CONTROL__FOLLOWED_STATE__check_failed, NOW);
+	followed.cause = (char *)"test-failing";
+	followed.was_failing = true;
+	assert_string_equal(judge(followed, "/app"), "check_failed");
+	followed.awaits_stage = true;
+	assert_string_equal(judge(followed, "/app"), "waiting");
+	assert_string_equal(judge(followed, "/app/authorized_keys"), "check_failed");
+	followed.was_failing = false;
+	assert_string_equal(judge(followed, "/app"), "check_failed");
+	followed.state = ETCFS__CONTROL__FOLLOWED_STATE__reload_failed;
+	followed.cause = (char *)"reload-failed";
+	assert_string_equal(judge(followed, "/app"), "waiting");
+	followed.held = 1;
+	assert_string_equal(judge(followed, "/app"), "reload_failed");
+}
+
 static void a_store_must_have_applied_the_change(void **state)
 {
 	Etcfs__Control__MachineReport report = ETCFS__CONTROL__MACHINE_REPORT__INIT;
@@ -115,6 +133,7 @@ int main(void)
 	    cmocka_unit_test(a_state_of_a_later_version_is_no_success),
 	    cmocka_unit_test(a_hold_of_another_file_counts_unless_all_holds_are_known),
 	    cmocka_unit_test(a_hold_from_a_package_counts_only_if_the_cluster_has_changed_that_file),
+	    cmocka_unit_test(a_failing_service_may_be_waiting_for_its_fix),
 	    cmocka_unit_test(a_store_must_have_applied_the_change),
 	};
 	return UNIT_RUN(tests);
