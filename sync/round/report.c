@@ -154,20 +154,20 @@ static bool report_is_behind_by_hold(const struct round *round)
 	       !names_have(names, report_waits_too_long);
 }
 
-static bool report_lacks_cluster_version(const struct name *name)
+static bool report_may_blame_cluster(const struct name *name)
 {
-	return !name_is_base(name, SIDE_CLUSTER);
+	return !name_is_base(name, SIDE_CLUSTER) && name->decision.cause.code != CAUSE_RELOAD_POSTPONED;
 }
 
 /* Whether a failure says nothing about the cluster's latest change: the service was failing before it, or the machine
- * has installed it, and a local edit has failed since. */
+ * has installed it, and a local edit has failed since, or such an edit keeps the change from its test. */
 static bool report_is_unrelated(const struct round *round)
 {
 	const struct state *state = &round->state;
 	if (state->verification.phase == VERIFY_FAILING ||
 	    (round->synced->tests.count == 0 && round_state(round) == PATH_RELOAD_FAILED))
 		return state->verification.was_failing;
-	return round_state(round) == PATH_CHECK_FAILED && !names_have(&state->names, report_lacks_cluster_version);
+	return round_state(round) == PATH_CHECK_FAILED && !names_have(&state->names, report_may_blame_cluster);
 }
 
 /* Why a failure may only mean that the machine is not ready yet. No cause: it counts. */

@@ -331,6 +331,18 @@ def a_local_problem_does_not_revert_a_good_change(cluster):
         expect("not approved in time" in said, f"the coordinator has not blamed the change: {said}")
 
 
+def a_refused_edit_does_not_revert_a_good_change(cluster):
+    with _syncing(cluster, cluster.nodes[:1], "--stages 1,ask,all", options=f"{OPTIONS} --test true") as (edited,):
+        edited.sh("echo bad >app/typo")
+        edited.wait_cause("/etc/app/typo", "edit-fails-check")
+        save(cluster[1] / "app/main", "1")
+        until(lambda: _plan(cluster)["state"] == "reverted" or "postponed" in _rollout(cluster, "/app", status=1),
+              ARRIVAL_SECONDS, "the change has reached the machine")
+        _rollout(cluster, "plan /app --stages 1,ask,all --stage-timeout 1s")
+        said = _rollout(cluster, "--wait /app", status=1)
+        expect("no machine of this stage can pass" in said and "was reverted" not in said, f"it only stops:\n{said}")
+
+
 def an_observer_can_only_stop_a_rollout(cluster):
     cluster.add_profile("web", "/app")
     observers = [cluster.add_observer("web") for _ in range(2)]
