@@ -288,6 +288,11 @@ static const struct synced *choose_checks(const struct session *session, const s
 	return synced;
 }
 
+static bool choose_fails_check(const struct name *name)
+{
+	return name->decision.is_chosen && name->decision.cause.code == CAUSE_CHANGE_FAILS_CHECK;
+}
+
 /* A dry run comes first, so that nothing changes after a typo, or if the user declines. */
 static enum cli_exit choose_one(struct session *session, const struct selection *selection, enum side winner)
 {
@@ -296,7 +301,12 @@ static enum cli_exit choose_one(struct session *session, const struct selection 
 	TRY_EXIT(session_look(session, synced, selection->below, &choice));
 	TRY_EXIT(choose_confirm(session));
 	session->has_sent_choice |= names_have(&session->round.state.names, name_is_to_publish);
-	return session_change(session, synced, &choice);
+	TRY_EXIT(session_change(session, synced, &choice));
+	if (winner == SIDE_CLUSTER && names_have(&session->round.state.names, choose_fails_check))
+		command_note("%s: if you know that the files are right, and the check fails for another reason, pull "
+		             "with '--check true'",
+		             synced->path);
+	return EXIT_OK;
 }
 
 static enum cli_exit choose_all(const struct invocation *invocation, struct arena *arena, enum side winner)

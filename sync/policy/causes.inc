@@ -181,7 +181,8 @@ CAUSE(TOGETHER, "checked-together", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Resolve the other hold, or push only this file.",
       "it is checked together with {file}, which is on hold, so neither is published",
       .without_push = "Resolve the other hold.")
-CAUSE(CHANGE_FAILS_CHECK, "change-fails-check", CHECK, WHEN_FIXED, PUSH, "Fix the change, or add what it needs here.",
+CAUSE(CHANGE_FAILS_CHECK, "change-fails-check", CHECK, WHEN_FIXED, PUSH,
+      "Fix what the check reports, in the change or on this machine.",
       "the cluster's change was not applied, because {failure}",
       .unadvised = PUSH, .blames_edit = true)
 CAUSE(PARTLY_APPLIED, "change-partly-applied", CHECK, WHEN_FIXED, PUSH, "Fix the lines that the check reports.",

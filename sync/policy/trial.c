@@ -133,16 +133,14 @@ static bool trial_has_any(const struct trial *trial, const struct names *names, 
 	return false;
 }
 
-/* Removing a line moves the errors below it, so the numbers in "FILE:3:7:" and "line 3" are left out. */
-static char *trial_without_positions(const char *output, struct arena *arena)
+/* Removing a line moves the errors below it, and programs such as nginx print the time and their process ID. So all
+ * numbers are left out. */
+static char *trial_without_numbers(const char *output, struct arena *arena)
 {
-	char *text = arena_format(arena, "\n%s\n", output), *end = text;
-	for (const char *at = text; *at != '\0';) {
-		*end++ = *at++;
-		if (end[-1] == ':' || (end - text >= 5 && memcmp(end - 5, "line ", 5) == 0))
-			while (isdigit((unsigned char)*at))
-				at++;
-	}
+	char *text = arena_format(arena, "\n%s\n", output ?: ""), *end = text;
+	for (const char *at = text; *at != '\0'; at++)
+		if (!isdigit((unsigned char)*at))
+			*end++ = *at;
 	*end = '\0';
 	return text;
 }
@@ -153,11 +151,10 @@ static bool trial_is_no_worse(const struct shell_result *with, const struct shel
 	AUTO_ARENA struct arena arena = {0};
 	if (with->failure == NULL)
 		return true;
-	if (without->failure == NULL || with->timed_out || with->output == NULL || without->output == NULL ||
-	    strstr(without->failure, with->failure) == NULL)
+	if (without->failure == NULL || with->timed_out || strstr(without->failure, with->failure) == NULL)
 		return false;
-	const char *known = trial_without_positions(without->output, &arena);
-	char *rest = trial_without_positions(with->output, &arena);
+	const char *known = trial_without_numbers(without->output, &arena);
+	char *rest = trial_without_numbers(with->output, &arena);
 	for (const char *line; (line = strsep(&rest, "\n")) != NULL;) {
 		if (line[0] == '\0')
 			continue;
@@ -224,7 +221,7 @@ struct search {
 
 static struct shell_result search_run(struct search *search)
 {
-	struct shell_result result = {.failure = ""};
+	struct shell_result result = {0};
 	if (search->err == ERR_OK && !search->has_timed_out)
 		search->err = search->checker->run(search->checker->argument, &search->trial, &result, search->problem);
 	search->has_timed_out |= result.timed_out;
@@ -241,7 +238,7 @@ static bool search_passes(void *argument, struct bytes content)
 	search->name->decision.partial.content = content;
 	const struct shell_result with = search_run(search);
 	search->name->decision.partial.version.mode = 0;
-	return trial_is_no_worse(&with, &search->without);
+	return search->err == ERR_OK && !search->has_timed_out && trial_is_no_worse(&with, &search->without);
 }
 
 static bool trial_was_searched(const struct name *name)

@@ -202,6 +202,20 @@ def a_typo_in_another_file_blocks_no_revocation(site):
             expect((site[1] / "sudoers.d/dora").exists() and not (site[1] / "sudoers.d/ops").exists(), "a new typo")
 
 
+def a_failing_check_blocks_no_revocation_whatever_it_prints(site):
+    for output in (":", "echo $$: failed"):
+        with site.machines(1) as (a,):
+            a.sh(f"{PEOPLE}; echo old >>anna")
+            a.sync(f"add {KEYS} --check 'test ! -e $ROOT/broken || {{ {output}; false; }}'")
+            a.sh("touch $ROOT/broken")
+            sh("rm bert; echo anna >anna", cwd=site[1] / "ssh/keys")
+            a.sync(f"add {KEYS} --yes", status=None)
+            expect((a.text("ssh/keys/anna"), a.text("ssh/keys/bert")) == ("anna\n", None), f"with {output}")
+            save(site[1] / "ssh/keys/dora", "dora\n")
+            a.sync(f"add {KEYS} --yes", status=1)
+            expect(a.text("ssh/keys/dora") is None, "a new key is still held")
+
+
 def a_line_that_one_machine_rejects_blocks_no_revocation_there(site):
     anna, bert, dora = (f"{name} ALL=ALL\n" for name in ("anna", "bert", "dora"))
     with _sharing_sudoers(site, f"printf '{anna}{bert}{dora}' >{TEAM}") as (a, b):

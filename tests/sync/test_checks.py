@@ -208,7 +208,7 @@ def only_check_true_lets_a_pull_past_a_failing_check(site):
         a.sh(f"{APP}; etcfs sync add /etc/app {options}; touch $ROOT/outage")
         listed = a.sync("list")
         save(site[1] / "app/main", "bad")
-        a.sync("pull --yes /etc/app", status=1)
+        expect("--check true" in a.sync("pull --yes /etc/app", status=1), "it names the override")
         expect(a.text("app/main") == "good\n", "the typo stays out")
         save(site[1] / "app/main", "corrected")
         a.sync("pull --check false /etc/app", status=1)

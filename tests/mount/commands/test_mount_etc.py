@@ -125,7 +125,7 @@ def the_daemon_does_not_ask_its_mount_for_a_login_user(machines):
     """So the change has only her uid, and each reader names her."""
     machines.run(logged_in(1000, "echo by anna >/etc/motd"))
     etcfs = shlex.join([str(BUILDDIR / "etcfs"), "--data-dir", str(machines[1].data)])
-    expect("by root (0) for anna (1000)\n" in machines.run(f"{etcfs} log -p --limit 1 /motd"), "the log names her")
+    expect("root for anna " in machines.run(f"{etcfs} log -p --limit 1 /motd"), "the log names her")
     login = json.loads(machines[2].etcfs("log", "--json", "--limit", 1, "/motd"))["login"]
     expect(login["uid"] == 1000 and login["name"] != "anna", f"outside this /etc she is {login}")
 

@@ -57,7 +57,7 @@ def a_rollout_waits_for_those_whose_profile_has_the_path(site):
     for node in site:
         save(site[1] / "app/main", f"good for {node.name}\n")
         said = rollout(node, f"{WAIT} /app/main")
-        expect(said.endswith("FAILED all a 1 1 0 0 0 web a 1 1 0 0 0 web b 1 1 0 0 0"), said)
+        expect("FAILED all a 1 1 0 0 0 web a 1 1 0 0 0 web b 1 1 0 0 0 Observers: 0 with" in said, said)
     commit = site[1].status()["commit"]
     expect("db - 1 1 0 0 0" in rollout(site[2], WAIT) and site[1].status()["commit"] == commit, "all, without the log")
     site.mover.signal(signal.SIGSTOP)

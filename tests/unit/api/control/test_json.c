@@ -53,8 +53,9 @@ static void bytes_are_text_when_they_are_utf8(void **state)
 	Etcfs__Control__PutRequest request = ETCFS__CONTROL__PUT_REQUEST__INIT;
 	request.key = proto_data(BYTES_LITERAL("/k\xc3\xa4se\n"));
 	request.value = proto_data(BYTES_LITERAL("a\0b"));
-	json_is(&request,
-	        "{\"key\":\"/k\xc3\xa4se\\n\",\"value\":\"a\\u0000b\",\"lease\":\"\",\"keep_files\":false}\n");
+	json_is(
+	    &request,
+	    "{\"key\":\"/k\xc3\xa4se\\n\",\"value\":\"a\\u0000b\",\"lease\":\"\",\"keep_files\":false,\"umask\":0}\n");
 }
 
 static void other_bytes_are_marked_base64(void **state)
@@ -73,7 +74,7 @@ static void other_bytes_are_marked_base64(void **state)
 		request.value = proto_data(cases[at].value);
 		char expected[64];
 		snprintf(expected, sizeof expected,
-		         "{\"key\":\"\",\"value_base64\":\"%s\",\"lease\":\"\",\"keep_files\":false}\n",
+		         "{\"key\":\"\",\"value_base64\":\"%s\",\"lease\":\"\",\"keep_files\":false,\"umask\":0}\n",
 		         cases[at].text);
 		json_is(&request, expected);
 	}
