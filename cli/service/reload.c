@@ -75,7 +75,7 @@ enum watcher_due {
 };
 
 /* Why the service may be unwell, whatever its last run says. */
-enum watcher_trouble { TROUBLE_NONE, TROUBLE_LOOP, TROUBLE_REWRITES, TROUBLE_OLD_MOUNT };
+enum watcher_trouble { TROUBLE_NONE, TROUBLE_FAILED, TROUBLE_REWRITES, TROUBLE_OLD_MOUNT };
 
 struct reload {
 	const struct invocation *invocation;
@@ -176,9 +176,9 @@ static void reload_find_trouble(struct reload *reload)
 		reload_set_trouble(reload, TROUBLE_REWRITES, text);
 		return;
 	}
-	bool may_loop = reload->target.unit != NULL && reload->state == WATCHER_DONE && reload->due == DUE_NEVER;
-	const char *loop = may_loop ? job_find_loop(reload->target.unit, &arena) : NULL;
-	reload_set_trouble(reload, loop != NULL ? TROUBLE_LOOP : TROUBLE_NONE, loop);
+	bool may_have_failed = reload->target.unit != NULL && reload->state == WATCHER_DONE && reload->due == DUE_NEVER;
+	const char *failure = may_have_failed ? job_find_failure(reload->target.unit, &arena) : NULL;
+	reload_set_trouble(reload, failure != NULL ? TROUBLE_FAILED : TROUBLE_NONE, failure);
 }
 
 static void reload_tell(struct reload *reload)

@@ -63,6 +63,14 @@ static enum cli_exit suspects_read(struct suspects *suspects, const struct invoc
 	}
 }
 
+/* Such a change is installed although the check fails, and an undo could bring back somebody's access. */
+static bool suspect_may_revoke(const struct net_file *file, struct arena *arena)
+{
+	const char *path = arena_format(arena, "/etc%s", arena_dup_string(arena, file->key));
+	enum control_access_file access = control_access_of(path);
+	return access == CONTROL_ACCESS_KEYS || (access == CONTROL_ACCESS_SUDOERS && !file_exists(&file->after));
+}
+
 /* Names the edit's files that still differ from what has passed. NULL: it has none, as after its undo. */
 static const char *suspect_name_files(const struct suspect *suspect, const struct net *overall, struct arena *arena)
 {
@@ -72,7 +80,7 @@ static const char *suspect_name_files(const struct suspect *suspect, const struc
 	for (const struct net_file *file = net.files; file < net.files + net.count; file++) {
 		const struct net_file *since = net_find(overall, file->key);
 		if (file_role_of(file->key) == FILE_ORDINARY && !file_is_same(&file->before, &file->after) &&
-		    !file_is_same(&since->before, &since->after) && count++ == 0)
+		    !file_is_same(&since->before, &since->after) && !suspect_may_revoke(file, arena) && count++ == 0)
 			name = table_escape(file->key, 0, arena);
 	}
 	return count > 1 ? arena_format(arena, "%s and %zu more", name, count - 1) : name;

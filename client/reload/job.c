@@ -64,9 +64,12 @@ bool job_must_wait(const char *name)
 	return policy_unit_is_busy(&unit) || job_has_busy_instance(&unit, &arena);
 }
 
-const char *job_find_loop(const char *name, struct arena *arena)
+const char *job_find_failure(const char *name, struct arena *arena)
 {
 	const struct unit unit = unit_peek(name, arena);
+	if (unit.state == UNIT_FAILED && policy_unit_is_down(&unit))
+		return arena_format(arena, "%s has failed: see journalctl -u %s, and then run 'systemctl restart %s'",
+		                    name, name, name);
 	return policy_unit_is_looping(&unit) && unit.state == UNIT_AWAITS_RESTART
 	           ? arena_format(arena, "%s keeps failing: see journalctl -u %s", name, name)
 	           : NULL;

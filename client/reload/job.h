@@ -37,8 +37,8 @@ struct job_result job_resume(const char *unit, const char *name, struct arena *a
  * failed check, this starts the unit if it is down. The caller must know that the files have passed the check before.
  * Returns whether the unit then runs. */
 bool job_revive(const struct reload_target *target);
-/* A service can fail long after its reload. Returns a message if it has done so and is waiting for an automatic
- * restart, and otherwise NULL. */
-const char *job_find_loop(const char *unit, struct arena *arena);
+/* A service can fail long after its reload. Returns a message if it is failed now, or is waiting for an automatic
+ * restart after a failure. Otherwise it returns NULL. */
+const char *job_find_failure(const char *unit, struct arena *arena);
 /* Whether one of these processes belongs to the unit or its instances. */
 bool job_has_process(const char *unit, const uint32_t *pids, size_t count);

@@ -74,14 +74,14 @@ const char *reload_find_busy(const struct synced *synced)
 	return NULL;
 }
 
-const char *reload_find_loop(const struct synced *synced, struct arena *arena)
+const char *reload_find_failure(const struct synced *synced, struct arena *arena)
 {
-	const char *loop = NULL;
-	for (size_t at = 0; at < synced->reloads.count && loop == NULL; at++) {
+	const char *failure = NULL;
+	for (size_t at = 0; at < synced->reloads.count && failure == NULL; at++) {
 		const char *unit = job_parse(synced->reloads.words[at]).unit;
-		loop = unit != NULL ? job_find_loop(unit, arena) : NULL;
+		failure = unit != NULL ? job_find_failure(unit, arena) : NULL;
 	}
-	return loop;
+	return failure != NULL && !reload_is_declared_standby(synced) ? failure : NULL;
 }
 
 /* The pattern includes system.conf and system.control, which daemon-reload reads, too. */

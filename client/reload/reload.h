@@ -32,8 +32,8 @@ struct reload_result reload_run(const struct synced *synced, struct reload_memor
 struct reload_result reload_resume(const struct synced *synced, struct reload_memory *memory, struct arena *arena);
 /* Calls job_revive() for all units of the path, unless --stopped-if is true. Returns whether it has started any. */
 bool reload_revive_all(const struct synced *synced);
-/* As job_find_loop(), for all units of the path. */
-const char *reload_find_loop(const struct synced *synced, struct arena *arena);
+/* As job_find_failure(), for all units of the path, unless the machine is a declared standby. */
+const char *reload_find_failure(const struct synced *synced, struct arena *arena);
 /* Whether the service is stopped on purpose. The command in --stopped-if decides that. Without one, the path must
  * reload systemd units, and all of them must be inactive without having failed. */
 bool reload_is_stopped(const struct synced *synced);

@@ -360,7 +360,7 @@ void commands_reload(struct round *round)
 		return;
 	}
 	if (!state->reload_is_due && round->is_asked)
-		round->restart_loop = reload_find_loop(round->synced, &round->arena);
+		round->unit_failure = reload_find_failure(round->synced, &round->arena);
 	if (!state->reload_is_due || names_have(&state->names, name_is_staged))
 		return;
 	if (commands_delay_reload(round)) {

@@ -237,15 +237,15 @@ Etcfs__Control__Followed *report_describe(const struct round *round, const Etcfs
 	etcfs__control__followed__init(path);
 	struct cause excuse = report_excuse(round, arena);
 	path->state = states[excuse.code != CAUSE_NONE ? PATH_WAITING : report_state(round)];
-	bool is_looping = path->state == ETCFS__CONTROL__FOLLOWED_STATE__done && round->restart_loop != NULL;
-	if (is_looping)
+	bool has_failed_unit = path->state == ETCFS__CONTROL__FOLLOWED_STATE__done && round->unit_failure != NULL;
+	if (has_failed_unit)
 		path->state = ETCFS__CONTROL__FOLLOWED_STATE__reload_failed;
 	path->seen = has_ended ? seen : before->seen;
 	path->question = has_ended ? moment.question : before->question;
 	path->revision = path->state == ETCFS__CONTROL__FOLLOWED_STATE__done ? path->seen : before->revision;
 	struct cause cause = excuse.code != CAUSE_NONE ? excuse : report_cause(round, arena);
-	if (is_looping)
-		cause = cause_with(arena, CAUSE_RELOAD_FAILED, round->restart_loop);
+	if (has_failed_unit)
+		cause = cause_with(arena, CAUSE_RELOAD_FAILED, round->unit_failure);
 	path->reason = report_text(cause.text, arena);
 	path->cause = (char *)cause_rows[cause.code].code;
 	path->held = state->trouble.code != CAUSE_NONE && state->trouble.code != CAUSE_RELOAD_FAILED;

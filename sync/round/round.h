@@ -56,7 +56,7 @@ struct round {
 	struct undo *undo;                            /* see sync/round/undo.h; NULL: none */
 
 	/* The outcome: */
-	const char *restart_loop; /* from reload_find_loop(), if the round answers a question */
+	const char *unit_failure; /* from reload_find_failure(), if the round answers a question */
 	enum round_phase phase;
 	struct state state;
 	struct source source;

@@ -216,6 +216,17 @@ def a_failing_check_blocks_no_revocation_whatever_it_prints(site):
             expect(a.text("ssh/keys/dora") is None, "a new key is still held")
 
 
+def rollout_offers_to_undo_a_typo_but_not_a_revocation(site):
+    setup = f"{PEOPLE}; cd ..; echo good >extra"
+    with site.syncing(1, setup, "--check '! grep typo /etc/ssh/extra'", path="/etc/ssh") as (a,):
+        a.sh("etcfs rollout --wait /ssh")
+        site[1].etcfs("put", "/ssh/extra", "typo")
+        site[1].etcfs("del", "/ssh/keys/bert")
+        a.wait_for("ssh/keys/bert", None)
+        said = a.sh("etcfs rollout --wait /ssh", status=1)
+        expect(said.count("etcfs undo --edit") == 1 and ": /ssh/extra\n" in said, said)
+
+
 def a_line_that_one_machine_rejects_blocks_no_revocation_there(site):
     anna, bert, dora = (f"{name} ALL=ALL\n" for name in ("anna", "bert", "dora"))
     with _sharing_sudoers(site, f"printf '{anna}{bert}{dora}' >{TEAM}") as (a, b):

@@ -97,6 +97,9 @@ def a_failed_reload_is_repeated_and_a_restart_loop_is_reported(site):
             said = a.sh("cd $ROOT/units; etcfs rollout --wait /app; echo auto-restart >app.service.SubState; "
                         "echo exit-code >app.service.Result; etcfs rollout --wait /app", 1)
             expect("app.service keeps failing" in said, said)
+            said = a.sh("cd $ROOT/units; rm app.service.SubState; touch app.service.failed; "
+                        "etcfs rollout --wait /app", 1)
+            expect("app.service has failed" in said, said)
 
 
 def a_failed_service_is_started_although_its_check_needs_it(site):

@@ -53,6 +53,16 @@ def a_unit_that_crashes_after_its_reload_is_a_failure(site):
         expect("journalctl -u app" in said, said)
 
 
+def a_unit_that_fails_later_is_not_done(site):
+    with site.machines(1) as (a,):
+        _install_systemctl(a)
+        a.sh("echo 1 >app; etcfs sync add /etc/app --reload app --stopped-if 'test -e $ROOT/standby'")
+        a.serve().sh("etcfs rollout --wait /app; touch $ROOT/failed")
+        said = a.sh("etcfs rollout --wait /app", status=1)
+        expect("app has failed" in said and "systemctl restart app" in said, said)
+        a.sh("touch $ROOT/standby; etcfs rollout --wait /app; rm $ROOT/standby $ROOT/failed; etcfs rollout --wait /app")
+
+
 def a_running_unit_that_exits_at_its_reload_is_a_failure(site):
     for reload, trigger in (("app", ""), ("systemctl reload app", "app.path"), ("app", "app.socket")):
         with site.machines(1) as (a,):
