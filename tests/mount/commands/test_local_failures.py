@@ -19,7 +19,8 @@ ETCFS = BUILDDIR / "etcfs"
 def an_interrupted_backup_leaves_only_the_previous_one(cluster):
     node, folder = cluster[1], cluster.folder / "backups"
     folder.mkdir()
-    save(folder / "daily", "previous")
+    node.etcfs("backup", folder / "daily")
+    previous = (folder / "daily").read_bytes()
     node.signal(signal.SIGSTOP)
     try:
         backup = spawn([ETCFS, "--data-dir", node.data, "backup", "--timeout", "10m", folder / "daily"],
@@ -30,7 +31,7 @@ def an_interrupted_backup_leaves_only_the_previous_one(cluster):
         expect(backup.wait(scaled(READY_SECONDS)) == -signal.SIGTERM, "the signal ends the command")
     finally:
         node.signal(signal.SIGCONT)
-    expect(os.listdir(folder) == ["daily"] and load(folder / "daily") == "previous", os.listdir(folder))
+    expect(os.listdir(folder) == ["daily"] and (folder / "daily").read_bytes() == previous, os.listdir(folder))
 
 
 def an_edit_without_a_temporary_directory_changes_nothing(cluster):
@@ -81,12 +82,14 @@ def a_snapshot_that_cannot_be_written_keeps_the_previous_one(cluster):
         node = single[1]
         node.data = node.options["data_dir"] = disk.top / "data"
         save(node.ensure_running() / "file", "text")
-        save(snapshot, "previous")
+        node.etcfs("backup", "--etcd", snapshot)
+        previous = snapshot.read_bytes()
+        save(node / "file", "newer")
         sh(f"chattr +i {node.data}")
         node.etcfs("backup", "--etcd", snapshot, status=1)
         sh(f"chattr -i {node.data}")
         node.wait_logged("backup_spool_failed")
-        expect(load(snapshot) == "previous", "the failed snapshot has replaced nothing")
+        expect(snapshot.read_bytes() == previous, "the failed snapshot has replaced nothing")
 
 
 if __name__ == "__main__":
