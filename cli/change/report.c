@@ -55,11 +55,10 @@ const char *change_question_of_copy(const struct change *change, uint64_t change
 	const char *to = change->invocation->to;
 	if (removals == 0 && to != NULL)
 		return NULL;
-	return arena_format(change->arena,
-	                    "This will make %" PRIu64 " change%s in the cluster under %s, including %" PRIu64
-	                    " deletion%s. %s",
-	                    changes, changes == 1 ? "" : "s", to ?: "the root", removals, removals == 1 ? "" : "s",
-	                    ending);
+	return arena_format(
+	    change->arena,
+	    "This will make %" PRIu64 " change%s in the cluster under %s, including %" PRIu64 " deletion%s. %s",
+	    changes, changes == 1 ? "" : "s", to ?: "the root", removals, removals == 1 ? "" : "s", ending);
 }
 
 enum cli_exit change_check_destination(const struct invocation *invocation)

@@ -92,7 +92,7 @@ def a_rollout_to_ten_thousand(_):
         relay.report(machines)
         relay.answer(dict.fromkeys(machines, DONE))
         began = time.monotonic()
-        expect(site[2].etcfs(*WAIT, "/web").split()[-5:] == ["10000", "10000", "0", "0", "0"], "all are done")
+        expect(" 10000 10000 0 0 0 Observers:" in " ".join(site[2].etcfs(*WAIT, "/web").split()), "all are done")
         print(f"the rollout took {time.monotonic() - began:.1f} s")
 
 
@@ -103,7 +103,7 @@ def beyond_the_limit_only_the_largest_profile_suffers(_):
         relay.report(_machines("mail", 3))
         relay.answer(dict.fromkeys(_machines("mail", 3), DONE))
         until(lambda: f"3 of {LIMIT} observers" in health(site[1])["summary"], FINDING_SECONDS, "others find room")
-        expect(site[1].etcfs(*WAIT, "/mail").split()[-5:] == ["3", "3", "0", "0", "0"], "their rollout works")
+        expect(" 3 3 0 0 0 Observers:" in " ".join(site[1].etcfs(*WAIT, "/mail").split()), "their rollout works")
         expect("web has more observers than the limit" in site[1].etcfs(*WAIT, "/web", status=1), "its own does not")
         site[1].wait_logged("observers_uncounted")
         site[1].stop()
