@@ -60,8 +60,11 @@ def a_service_that_reads_its_unsaved_file_is_still_its_creator(site):
         reader = os.open(here, os.O_RDONLY)
     finally:
         os.seteuid(0)
-    there.touch(0o640, exist_ok=False)
-    os.chown(there, site[2].ids["redis"], -1)
+    os.seteuid(site[2].ids["redis"])  # The first machine may save as soon as it sees this file, so no chown can follow.
+    try:
+        there.touch(0o640, exist_ok=False)
+    finally:
+        os.seteuid(0)
     site.wait_applied()
     os.write(writer, b"mine")
     error = errno_of(os.fsync, writer)
