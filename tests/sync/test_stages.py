@@ -10,7 +10,7 @@ import re
 import shutil
 import sys
 
-from lib.harness import BUILDDIR, expect, fetch, save, sh, until
+from lib.harness import BUILDDIR, expect, fetch, save, scaled, sh, until
 from lib.metrics import Metrics
 from lib.observers import ObservedCluster
 from lib.runner import cases_in, run
@@ -338,7 +338,8 @@ def a_refused_edit_does_not_revert_a_good_change(cluster):
         save(cluster[1] / "app/main", "1")
         until(lambda: _plan(cluster)["state"] == "reverted" or "postponed" in _rollout(cluster, "/app", status=1),
               ARRIVAL_SECONDS, "the change has reached the machine")
-        _rollout(cluster, "plan /app --stages 1,ask,all --stage-timeout 1s")
+        # The time that the machine spends on its checks counts too, so the timeout must be well above that.
+        _rollout(cluster, f"plan /app --stages 1,ask,all --stage-timeout {scaled(8):.0f}s")
         said = _rollout(cluster, "--wait /app", status=1)
         expect("no machine of this stage can pass" in said and "was reverted" not in said, f"it only stops:\n{said}")
 
