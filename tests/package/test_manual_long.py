@@ -96,8 +96,9 @@ def a_change_is_seen_and_undone(site):
     old = site[1].run("mkdir /etc.d/nginx && echo 'worker_processes 4;' >/etc.d/nginx/workers.conf && "
                       "cat /etc.d/.etcfs/revision").strip()
     site[1].run("echo 'worker_processes 8;' >/etc.d/nginx/workers.conf")
-    log, diff, read = HISTORY.take("changed what")
+    log, diff, read, search = HISTORY.take("changed what")
     expect("n1  root" in site[1].answer(log.text, []), "the log names the user")
+    expect("workers.conf" in site[1].run(search.text.replace("alice", "root")), "the search finds the edit")
     expect("+worker_processes 8;" in site[1].run(diff.text.replace("-10m", old), 1), "diff shows the change")
     expect(paste_since(site, [read], old) == "worker_processes 4;\n", "the mount has the old file")
     said = paste_since(site, HISTORY.take("Adding a message to a change"), old)

@@ -72,7 +72,7 @@ static void other_bytes_are_marked_base64(void **state)
 	for (size_t at = 0; at < sizeof cases / sizeof *cases; at++) {
 		Etcfs__Control__PutRequest request = ETCFS__CONTROL__PUT_REQUEST__INIT;
 		request.value = proto_data(cases[at].value);
-		char expected[64];
+		char expected[128];
 		snprintf(expected, sizeof expected,
 		         "{\"key\":\"\",\"value_base64\":\"%s\",\"lease\":\"\",\"keep_files\":false,\"umask\":0}\n",
 		         cases[at].text);
