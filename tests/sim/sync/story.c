@@ -172,16 +172,16 @@ static void story_repeat_round(struct machine *machine)
 		           machine->label, report, machine->report_text);
 }
 
-/* True: all machines agree. */
+/* True: all machines agree. The full round comes before the other checks, because a partial round that has missed a
+ * change also breaks their promises, which do not name that cause. */
 static bool story_settle(void)
 {
 	story_wait();
 	world_trace("story", "everything is at rest");
-	bool agree = checker_settle();
 	struct machine *machine = &machines[world_below((unsigned)machine_count)];
 	if (machine->worker != NULL && machine->next_command_ns == 0)
 		story_repeat_round(machine);
-	return agree;
+	return checker_settle();
 }
 
 /* ---- the administrator ---- */
