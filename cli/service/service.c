@@ -156,12 +156,29 @@ static bool service_has_path(const struct invocation *invocation)
 	return invocation->argument_count > 1 && invocation->arguments[1][0] != '\0';
 }
 
+/* Without a PATH, a service keeps the one that it has. But if the default exists too, the files may have moved there. */
+static enum cli_exit service_keep_key(const struct invocation *invocation, const char *earlier,
+                                      struct local_service *service)
+{
+	struct followed files;
+	bool is_ambiguous = false;
+	if (strcmp(earlier, service->key) != 0 && followed_find(invocation, bytes_of_string(service->key), &files)) {
+		is_ambiguous = files.has_files;
+		followed_fini(&files);
+	}
+	if (is_ambiguous)
+		return command_fail(EXIT_FAILED,
+		                    "nothing was changed, because %s is watched now, but %s exists too; name one of "
+		                    "them as the PATH",
+		                    earlier, service->key);
+	service->key = earlier;
+	return EXIT_OK;
+}
+
 static enum cli_exit service_find_key(const struct invocation *invocation, const Etcfs__Control__StatusResponse *node,
                                       struct local_service *service, struct arena *arena)
 {
 	const char *given = service_has_path(invocation) ? invocation->arguments[1] : service->name;
-	if (invocation->argument_count == 1 && service->key != NULL)
-		given = service->key;
 	if (given[0] != '/')
 		given = arena_format(arena, "%s/%s", node->mount_key, given);
 	service->key = arena_dup_string(arena, scope_trim(bytes_of_string(given)));
@@ -272,12 +289,13 @@ static enum cli_exit command_service_add(const struct invocation *invocation, st
 	TRY_EXIT(service_parse_name(invocation, arena, &service.name));
 	const char *real_name = units_real_name(service.name, arena);
 	bool changed, is_new = services_read(real_name, arena, &before, &problem) == ERR_NOT_FOUND;
-	service.key = before.key;
 	service.restarts = before.restarts;
 	memcpy(service.checks, before.checks, sizeof service.checks);
 	TRY_EXIT(service_amend(invocation, &service));
 	TRY_EXIT(client_ask(invocation, "status", &request.base, arena, &node));
 	TRY_EXIT(service_find_key(invocation, node, &service, arena));
+	if (invocation->argument_count == 1 && before.key != NULL)
+		TRY_EXIT(service_keep_key(&reader, before.key, &service));
 	service.name = real_name;
 	TRY_EXIT(units_check(&service, arena));
 	TRY_EXIT(service_inspect_files(&reader, node, &service, arena));

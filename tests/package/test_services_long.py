@@ -172,9 +172,8 @@ def a_purge_changes_nothing_on_another_machine(site):
 def for_directory(service, begin):
     text = block(SOFTWARE, "Linking a whole directory", begin).replace(NGINX.options, "OPTIONS")
     directory = service.linked.split("/")[0]
-    path = "" if directory == service.unit else f"/{directory} "
     text = text.replace("/nginx", f"/{directory}").replace(" nginx", f" {service.unit}")
-    return text.replace("OPTIONS", path + service.options)
+    return text.replace("OPTIONS", service.options)
 
 
 @after(services_include_files_from_the_mount)

@@ -158,6 +158,8 @@ def add_names_a_dropped_path_and_tries_the_check_as_a_unit_would(site):
         a.sh("mkdir -p /run/systemd/system; ln -s /bin/true app-check; etcfs service add app")
         said = a.sh("etcfs service add app /other --check ./app-check")
         expect("/app is no longer watched" in said and "./app-check: not found" in said, said)
+        expect("name one of them" in a.sh("etcfs service add app", 1), "the files may have moved back to /app")
+        a.sh("etcfs del --recursive --yes /app; etcfs service add app --check ''; etcfs service | grep /other")
 
 
 def _old_drop_in(machine):
@@ -218,7 +220,7 @@ def add_keeps_text_as_it_is_and_refuses_what_cannot_work(site):
         first, second = json.loads(a.sh(add)), json.loads(a.sh(add))
         expect(first["changed"] and not second["changed"] and second["services"][0]["checks"] == [check], second)
         expect('"KEY=/a \\"%%b"' in a.sh("cat systemd/system/etcfs-reload@*/*"), "the key is escaped for systemd")
-        for words, settings in (("--restart", ('/a "%b', [check], True)), ("/app", ("/app", [check], True)),
+        for words, settings in (("/app", ("/app", [check], False)), ("--restart", ("/app", [check], True)),
                                 ("/other --check ''", ("/other", [], True)),
                                 ("'' --restart=false", ("/app", [], False))):
             (now,) = json.loads(a.sh(f"etcfs service add --json app {words} 2>/dev/null"))["services"]
