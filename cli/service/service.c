@@ -156,7 +156,7 @@ static bool service_has_path(const struct invocation *invocation)
 	return invocation->argument_count > 1 && invocation->arguments[1][0] != '\0';
 }
 
-/* Without a PATH, a service keeps the one that it has. But if the default exists too, the files may have moved there. */
+/* Without a PATH, a service keeps its own. But if the default exists too, the files may have moved there. */
 static enum cli_exit service_keep_key(const struct invocation *invocation, const char *earlier,
                                       struct local_service *service)
 {
