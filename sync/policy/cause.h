@@ -47,9 +47,9 @@ struct cause_row {
 	const char *message; /* each {word} stands for a detail */
 	/* Overrides that are not offered, because the hold would return, or somebody's edit would be discarded. */
 	unsigned unadvised;
+	bool blames_edit; /* An edit in the cluster is the likely cause, so undoing that edit is a way out. */
 	const char
 	    *without_push; /* The advice for a machine that cannot publish. It is set if `advice` names a push. */
-	bool blames_edit;  /* An edit in the cluster is the likely cause, so undoing that edit is a way out. */
 };
 extern const struct cause_row cause_rows[CAUSES];
 

@@ -71,8 +71,8 @@ struct state {
 	int64_t sent_revision;               /* of a change that was published after that listing; 0: none was */
 	const char *machine_id;              /* of the machine that this state describes; "": unknown */
 	bool is_clone;                       /* the state of another machine was found here, and discarded */
-	const char *first_boot_id;           /* during which the cluster first answered; "": it never has, or unknown */
 	bool has_plan;                       /* as gate.exists in struct cluster_facts, at the last listing */
+	const char *first_boot_id;           /* during which the cluster first answered; "": it never has, or unknown */
 	/* As of the last local listing: */
 	const char *boot_id;
 	uint64_t boot_until_ms; /* by the steady clock: no later change is a part of that boot */
@@ -83,7 +83,6 @@ struct state {
 	int64_t table_mtimes_ns[TABLES];
 	const char *own_lines; /* of /etc/hosts, when it last had any names; NULL: none */
 
-	bool reload_is_due;
 	struct reload_memory units;
 	struct reload_run reload;
 	struct verification verification;
@@ -91,8 +90,9 @@ struct state {
 	struct cause trouble; /* a hold of the whole path */
 	const char *output;   /* of a check or reload that has failed; NULL: none */
 	uint32_t checksum;    /* of the file */
-	size_t size;          /* of the file */
-	const char *spares;   /* for saving it on a full disk (sync/machine/spare.h); NULL: none may be used */
+	bool reload_is_due;
+	size_t size;        /* of the file */
+	const char *spares; /* for saving it on a full disk (sync/machine/spare.h); NULL: none may be used */
 };
 
 /* The service may not have the local files yet: its reload is due, or systemd is still working on it. */
