@@ -20,10 +20,7 @@ struct machine {
 	int64_t boot_ends_ns; /* as systemd sees it */
 	struct file scripted; /* what a late boot script has written; no name: nothing */
 	unsigned host;        /* the two digits that end its name and its address */
-	bool is_up, serves;
 	enum { NODE_MEMBER, NODE_READ_ONLY, NODE_OBSERVER } node;
-	bool is_receive_only; /* It cannot publish, because of its node or else of --receive-only. */
-	bool excludes_generated;
 	struct synced synced; /* its entry in the list, as the service last read it; no path: there is none */
 	struct process *worker, *command;
 	const char *output; /* of the last command */
@@ -37,6 +34,9 @@ struct machine {
 	uint64_t question;                      /* the number of the last one that its node has asked */
 	const Etcfs__Control__Followed *report; /* the latest; never NULL */
 	const char *report_text;
+	bool is_up, serves;
+	bool is_receive_only; /* It cannot publish, because of its node or else of --receive-only. */
+	bool excludes_generated;
 	/* Faults: */
 	bool is_partitioned, lacks_node, loses_answer, awaits_stage, is_unmounted;
 	bool has_broken_check, has_old_parser, has_broken_reload, has_outage, generates;
