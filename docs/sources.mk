@@ -28,6 +28,7 @@ EXTRA_DIST += \
 	docs/monitoring-reference.md \
 	docs/monitoring.md \
 	docs/mount-etc.md \
+	docs/mount-services.md \
 	docs/observers-reference.md \
 	docs/observers.md \
 	docs/page.png \

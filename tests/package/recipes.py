@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The recipes for other programs, from docs/software.md. Each is pasted from its page. Then another machine changes a
-file, and the program must follow. docs/files.md only names the way for sudo, SSH keys and cron through the local copy,
-so those commands are here.
+"""The recipes for other programs, from docs/software.md and docs/mount-services.md. Each is pasted from its page. Then
+another machine changes a file, and the program must follow. docs/files.md only names the way for sudo, SSH keys and
+cron through the local copy, so those commands are here.
 
 The cases need a cluster of site[1] and site[2], with the files that Debian's packages of these programs have. They run
 on small machines (test_recipes.py), and with systemd and the package (test_packages_long.py).
@@ -12,7 +12,7 @@ import shlex
 from lib.harness import expect, until
 from manual import Page, confirmed, paste
 
-SOFTWARE, SECONDS = Page("docs/software.md"), 60
+SOFTWARE, MOUNTED, SECONDS = Page("docs/software.md"), Page("docs/mount-services.md"), 60
 LOGIN = "ssh -F none -i /root/anna -o BatchMode=yes -o StrictHostKeyChecking=no anna@127.0.0.1 echo logged in"
 RULES = "/usr/bin/sudo --list --other-user anna"
 
@@ -53,14 +53,15 @@ def expect_served(site, text, path="/etc.d/sites/test.conf"):
 def nginx_starts_from_its_checked_copy_despite_a_typo(site):
     site[2].run("systemctl start nginx")
     wait_for(site[2], "test -s /run/nginx.pid && echo started", "started")  # before that, a reload would end it
-    paste(site[2], block(SOFTWARE, "A checked copy", "mkdir"))
-    expect_served(site, "from-the-copy")
-    site[1].run("echo typo >>/etc.d/sites/test.conf")
-    wait_for(site[1], "etcfs rollout /sites", "check_failed")
+    path = "/etc.d/nginx/conf.d/test.conf"
+    paste(site[2], block(SOFTWARE, "A checked copy", "etcfs sync add"))
+    expect_served(site, "from-the-copy", path)
+    site[1].run(f"echo typo >>{path}")
+    wait_for(site[1], "etcfs rollout /nginx", "check_failed")
     site[2].run("systemctl restart nginx")
     wait_for(site[2], "curl -s http://127.0.0.1:8080/", "from-the-copy")
-    expect_served(site, "corrected")
-    site[2].run("etcfs sync remove /etc/sites && rm -r /etc/sites /etc.d/sites /etc/nginx/conf.d/etcfs.conf")
+    expect_served(site, "corrected", path)
+    site[2].run("etcfs sync remove /etc/nginx && rm -r /etc.d/nginx /etc/nginx/conf.d/test.conf")
 
 
 def nginx_follows_the_files_of_another_machine(site):
@@ -68,8 +69,8 @@ def nginx_follows_the_files_of_another_machine(site):
     wait_for(site[2], "test -s /run/nginx.pid && echo started", "started")  # before that, a reload would end it
     folder = "/etc/systemd/system/etcfs-reload@nginx.service.d"
     site[2].run(f"mkdir -p {folder} && "
-                f"echo {shlex.quote(block(SOFTWARE, 'Reloading a service', '[Service]'))} >{folder}/override.conf")
-    paste(site[2], block(SOFTWARE, "Reloading a service", "mkdir"))
+                f"echo {shlex.quote(block(MOUNTED, 'Reloading a service', '[Service]'))} >{folder}/override.conf")
+    paste(site[2], block(MOUNTED, "Reloading a service", "mkdir"))
     expect_served(site, "by-the-include")
     said = site[2].run("echo typo >/root/bad && etcfs apply /root/bad --to /sites/bad.conf", 1)
     expect("bad.conf" in said and "nothing was changed" in said, f"a command runs the check first: {said}")
@@ -78,7 +79,7 @@ def nginx_follows_the_files_of_another_machine(site):
     for command in ("etcfs rollout /sites", "etcfs health"):
         for text in ("bad.conf", "the edits that"):
             wait_for(site[1], command, text)
-    paste(site[2], confirmed(block(SOFTWARE, "Bad edits", "etcfs undo")))
+    paste(site[2], confirmed(block(MOUNTED, "Bad edits", "etcfs undo")))
     site[1].run("etcfs rollout --wait /sites")
     expect("nginx -t" in site[2].run("etcfs service"), "the service is listed")
     site[2].run(f"etcfs service remove nginx && rm {folder}/override.conf && rmdir {folder} && "
@@ -86,16 +87,16 @@ def nginx_follows_the_files_of_another_machine(site):
 
 
 def nginx_follows_a_linked_directory_and_leaves_it(site):
-    paste(site[1], block(SOFTWARE, "Linking a whole directory", "etcfs import"))
+    paste(site[1], block(MOUNTED, "Linking a whole directory", "etcfs import"))
     for text in ("by-the-link", "after-the-return"):
-        paste(site[2], block(SOFTWARE, "Linking a whole directory", "mv"))
+        paste(site[2], block(MOUNTED, "Linking a whole directory", "mv"))
         expect_served(site, text, "/etc.d/nginx/conf.d/test.conf")
-        paste(site[2], block(SOFTWARE, "Linking a whole directory", "etcfs service remove"))
+        paste(site[2], block(MOUNTED, "Linking a whole directory", "etcfs service remove"))
         site[2].run("test ! -L /etc/nginx && diff -r /etc/nginx /etc.d/nginx && rm -r /etc/nginx.local")
 
 
 def a_command_reloads_nginx(site):
-    site[2].run(f"{block(SOFTWARE, 'Reloading a service', 'etcfs watch')} >/dev/null 2>&1 & echo $! >/run/watch.pid")
+    site[2].run(f"{block(MOUNTED, 'Reloading a service', 'etcfs watch')} >/dev/null 2>&1 & echo $! >/run/watch.pid")
     for text in ("first-by-command", "second-by-command"):
         expect_served(site, text)
     site[2].run("kill $(cat /run/watch.pid)")

@@ -34,7 +34,7 @@ def _wait_limit(server, number):
 
 def redis_returns_to_its_previous_files_and_boots_despite_a_typo(server):
     server.wait("redis-cli ping", "Redis has started")
-    paste(server, block(SOFTWARE, "A checked copy", "mkdir -p /etc.d/redis"))
+    paste(server, block(SOFTWARE, "A service without a check", "mkdir -p /etc.d/redis"))
     _save_limit(server, 101)
     _wait_limit(server, 101)
     server.run("etcfs rollout --wait /redis-shared")

@@ -313,7 +313,7 @@ def every_command_was_run(_):
     pages = {page.name: page for page in (*all_pages(), *PAGES, *MANUAL, ARCHITECTURE)}
     del pages["docs/recovery.md"], pages["docs/software.md"], pages["docs/mount-etc.md"], pages["docs/sync.md"]
     del pages["docs/access.md"]  # test_sync_long.py
-    del pages["README.md"]  # test_recipes.py
+    del pages["README.md"], pages["docs/mount-services.md"]  # test_recipes.py
     del pages["docs/rollout.md"]  # tests/sync/test_rollout.py
     del pages["docs/tutorial.md"], pages["docs/recipes.md"]  # test_recipes_long.py
     del pages["docs/templates.md"]  # tests/sync/test_templates_long.py
@@ -325,11 +325,8 @@ def every_command_was_run(_):
         "apt install ./etcfs": "test_release_long.py",
         "tar -xf etcfs-": "test_release_long.py",
         "printf '%s\\n' '' 'listen-client-urls = unix:": "test_preset_long.py",
-        "dnf install": "needs a RHEL derivative",
-        "selinux-context =": "a setting: tests/kernel/test_selinux_long.py",
         " mountd/   config": "a drawing",
         "./bootstrap": "installs packages and builds",
-        "etcfs sync add /etc/nginx": "needs systemd: test_sync_long.py",
         "{": "an example of a log",
         "/var/log/etcfs-audit.log {": "a file for logrotate: test_packages_long.py",
         "etcfs cert revoke --publish": "tests/mount/observers/test_published_crl.py",

@@ -61,7 +61,9 @@ for earlier, case in itertools.pairwise(CASES):
 
 @after(*recipes.CASES)
 def every_block_was_run(_):
-    expect_all_run([recipes.SOFTWARE], {"mkdir -p /etc.d/redis": "test_checked_copy_long.py"})
+    expect_all_run([recipes.SOFTWARE, recipes.MOUNTED], {
+        "mkdir -p /etc.d/redis": "test_checked_copy_long.py",
+        **dict.fromkeys(("etcfs sync add /etc/postgresql", "etcfs sync add /etc/systemd"), "test_services_long.py")})
 
 
 def _boot_now():

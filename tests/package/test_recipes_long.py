@@ -85,17 +85,16 @@ def nginx_keeps_its_local_settings(site):
 
 @after(three_machines_are_a_cluster)
 def haproxy_listens_at_each_machines_address(site):
-    plain, with_variables = PAGE.take("HAProxy")
+    add, = PAGE.take("HAProxy")
     path = "/etc/haproxy/haproxy.cfg"
     for machine in pair(site):
         install_spare(machine, "haproxy")
         machine.run(f"echo BIND_ADDRESS={machine.address} >>/etc/default/haproxy && systemctl restart haproxy")
-    add_on_both(site, plain)
+    add_on_both(site, add)
     frontend = "frontend web\n bind :81\n http-request return status 200 hdr Step one"
     roll_out(site, f"echo '{frontend}' >>{path}", path)
     wait_for(site[2], "curl -si 127.0.0.1:81", "one")
     expect_stopped_by_check(site, f"echo nonsense >>{path}", path)
-    add_on_both(site, with_variables)
     roll_out(site, f"""sed -i 's/bind :81/bind "${{BIND_ADDRESS}}:82"/' {path}""", path)
     for machine in pair(site):
         wait_for(machine, "ss --listening --tcp --numeric", f"{machine.address}:82")

@@ -1,7 +1,8 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Both recipes of docs/software.md on machines with systemd, for services of different kinds. nginx runs them as they
-are printed, and the other services with their own names in them."""
+"""Both recipes of docs/mount-services.md on machines with systemd, for services of different kinds. nginx runs them as
+they are printed, and the other services with their own names in them. Also pg_hba.conf and timers (docs/software.md).
+"""
 
 import itertools
 from dataclasses import dataclass
@@ -11,7 +12,7 @@ from containers import SPARES, TOOLS, need_control_groups
 from lib.harness import expect
 from lib.runner import Group, after, run_groups
 from manual import confirmed, paste
-from recipes import SOFTWARE, block, wait_for
+from recipes import MOUNTED, SOFTWARE, block, wait_for
 from test_packages_long import PATIENCE, Packages, two_commands_make_three_machines_a_cluster, wait_healthy
 
 
@@ -92,7 +93,7 @@ def go_through_daily_use(site, files):
     for _, path in files:
         site[3].run(f"echo '{{ typo' >>{path}")
         expect("check_failed" in site[1].run(f"etcfs rollout --wait {path}", 1), f"the typo in {path} is found")
-        paste(site[3], confirmed(block(SOFTWARE, "Bad edits", "etcfs undo")).replace("/sites", path))
+        paste(site[3], confirmed(block(MOUNTED, "Bad edits", "etcfs undo")).replace("/sites", path))
         site[1].run(f"touch {path}")
     expect_served(site, files, number)
     expect((runs(site[1]), runs(site[2])) == before, "neither a typo, its undo nor a new time restarts a service")
@@ -120,6 +121,31 @@ def three_machines_are_a_cluster(site):
 
 
 @after(three_machines_are_a_cluster)
+def a_broken_pg_hba_conf_is_reverted(site):
+    key = "/postgresql/15/main/pg_hba.conf"
+    for machine in (site[1], site[2]):
+        paste(machine, confirmed(block(SOFTWARE, "A service without a check", "etcfs sync add /etc/postgresql")))
+    site[3].run(f"echo 'host all all 10.0.0.0/24 reject' >>/etc.d{key} && etcfs rollout --wait {key}")
+    expect("check_failed" in site[3].run(f"echo typo >>/etc.d{key} && etcfs rollout --wait {key}", 1), "the test fails")
+    for machine in (site[1], site[2]):
+        wait_for(machine, "etcfs sync --json", "change-failed-test")
+        wait_for(machine, f"tail -n 1 /etc{key}", "10.0.0.0/24 reject")
+        machine.run(f"etcfs sync remove /etc{key}")
+
+
+@after(three_machines_are_a_cluster)
+def a_new_timer_starts_on_all_machines(site):
+    for machine in (site[1], site[2]):
+        paste(machine, block(SOFTWARE, "Timers", "etcfs sync add"))
+    site[3].run("cd /etc.d/systemd/system && printf '[Service]\\nExecStart=/bin/true\\n' >report.service && "
+                "printf '[Timer]\\nOnCalendar=daily\\n[Install]\\nWantedBy=timers.target\\n' >report.timer && "
+                "etcfs rollout --wait /systemd/system")
+    for machine in (site[1], site[2]):
+        machine.run("systemctl is-active report.timer && systemctl is-enabled report.timer && "
+                    "etcfs sync remove /etc/systemd/system && systemctl disable --now report.timer")
+
+
+@after(three_machines_are_a_cluster)
 def unfit_units_are_refused_and_a_removal_leaves_nothing(site):
     machine, listing = site[1], "find /etc/systemd/system | sort"
     machine.run("systemctl enable etcfs-reload@ssh && install -d -o nobody /etc.d/theirs")
@@ -138,7 +164,7 @@ def unfit_units_are_refused_and_a_removal_leaves_nothing(site):
 @after(three_machines_are_a_cluster)
 def services_include_files_from_the_mount(site):
     for machine in (site[1], site[2]):
-        paste(machine, block(SOFTWARE, "Reloading a service", "mkdir"))
+        paste(machine, block(MOUNTED, "Reloading a service", "mkdir"))
         for service in OTHERS:
             machine.run(f"mkdir -p {service.own} && {service.include} && "
                         f"etcfs service add {service.unit} {service.own} {service.options}")
@@ -161,7 +187,7 @@ def a_wrapper_is_not_done_while_its_instance_has_failed(site):
 
 @after(services_include_files_from_the_mount)
 def a_purge_changes_nothing_on_another_machine(site):
-    paste(site[3], block(SOFTWARE, "Reloading a service", "mkdir"))
+    paste(site[3], block(MOUNTED, "Reloading a service", "mkdir"))
     for service in OTHERS:
         site[3].run(service.include)
     before = site[1].run("cat /etc.d/.etcfs/revision"), runs(site[1])
@@ -170,7 +196,7 @@ def a_purge_changes_nothing_on_another_machine(site):
 
 
 def for_directory(service, begin):
-    text = block(SOFTWARE, "Linking a whole directory", begin).replace(NGINX.options, "OPTIONS")
+    text = block(MOUNTED, "Linking a whole directory", begin).replace(NGINX.options, "OPTIONS")
     directory = service.linked.split("/")[0]
     text = text.replace("/nginx", f"/{directory}").replace(" nginx", f" {service.unit}")
     return text.replace("OPTIONS", service.options)
@@ -196,6 +222,7 @@ def whole_directories_are_linked_even_after_sync(site):
 
 if __name__ == "__main__":
     run_groups(Group(partial(Servers, "bookworm"), three_machines_are_a_cluster,
+                     a_broken_pg_hba_conf_is_reverted, a_new_timer_starts_on_all_machines,
                      unfit_units_are_refused_and_a_removal_leaves_nothing, services_include_files_from_the_mount,
                      a_wrapper_is_not_done_while_its_instance_has_failed, a_purge_changes_nothing_on_another_machine,
                      whole_directories_are_linked_even_after_sync),

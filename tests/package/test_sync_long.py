@@ -16,11 +16,12 @@ from containers import SPARES, TOOLS, need_control_groups
 from lib.harness import expect, scaled, until
 from lib.runner import Group, after, run_groups
 from manual import Page, confirmed, expect_all_run, follow, paste
-from recipes import SECONDS, SOFTWARE, block, wait_for
+from recipes import MOUNTED, SECONDS, SOFTWARE, block, wait_for
 from test_packages_long import (PATIENCE, SUITES, Packages, files, repack, two_commands_make_three_machines_a_cluster,
                                 wait_healthy)
 
-PAGE, ACCESS, INSTALL = Page("docs/sync.md"), Page("docs/access.md"), Page("docs/install.md")
+PAGE, ACCESS = Page("docs/sync.md"), Page("docs/access.md")
+ADD_NGINX = block(SOFTWARE, "A checked copy", "etcfs sync add")
 # Each of these packages adds a user with the next free id, some from the lowest on and some from the highest.
 OWN_PACKAGES = {"n1": ["uuid-runtime"], "n2": ["dnsmasq-base", "memcached", "uuid-runtime"], "n3": ["dnsmasq-base"]}
 COPY = "cp /etc/hosts /root/new && echo {line} >>/root/new && "
@@ -151,14 +152,14 @@ def three_different_machines_are_a_cluster(site):
 def the_first_machine_sends_and_the_others_ask(site):
     site[1].run(f"{server('first')} >{SITE} && systemctl reload nginx")
     site[2].run(f"{server('second')} >{SITE}")
-    follow(site, INSTALL, "The first files", machine=1)
-    said = site[2].answer(INSTALL.take("The first files")[0].text, ["y"], "] ")
+    paste(site[1], ADD_NGINX)
+    said = site[2].answer(ADD_NGINX, ["y"], "] ")
     expect("return 200 first" in said and "return 200 second" in said, f"it shows the difference:\n{said}")
     site[2].run("grep -r 'return 200 second' /etc/etcfs-sync/.kept")
     add, change = PAGE.take("Adding a path")
-    for machine in (site[1], site[2]):
+    for machine in site.machines:
         paste(machine, add.text)
-    site[3].answer(add.text, ["y"], "] ")
+    site[3].answer(ADD_NGINX, ["y"], "] ")
     wait_served(site.machines, "first")
     paste(site[3], change.text)
     for machine in site.machines:
@@ -196,7 +197,8 @@ def a_good_change_reloads_nginx_once_on_all(site):
     for sender, change, served in (
             (site[2], f"{server('saved')} >{SITE}", "saved"),
             (site[3], f"cd /etc.d/nginx && etcfs together . sh -c {shlex.quote(both)}", "together"),
-            (site[1], PAGE.take("Checks and reloads")[0].text, "together")):
+            (site[1], "EDITOR=\"sed -i 's/^worker_processes .*/worker_processes 4;/'\" "
+                      "etcfs edit /etc.d/nginx/nginx.conf", "together")):
         once = [count + 1 for count in reloads(site)]
         paste(sender, change)
         wait_served(site.machines, served)
@@ -422,18 +424,17 @@ def an_upgrade_of_etcfs_restarts_the_unit(site):
 
 
 def a_link_to_the_mount_is_replaced(site):
-    """The cluster has its files from the recipe of docs/software.md, and none from a synced path."""
-    add = INSTALL.take("The first files")[0].text
+    """The cluster has its files from the recipe of docs/mount-services.md, and none from a synced path."""
     for machine in site.machines:
         machine.run("etcfs sync remove /etc/nginx && nginx -t && test -f /etc.d/nginx/nginx.conf")
     site[1].run("rm -r /etc.d/nginx")
-    paste(site[1], block(SOFTWARE, "Linking a whole directory", "etcfs import"))
+    paste(site[1], block(MOUNTED, "Linking a whole directory", "etcfs import"))
     for machine in site.machines:
-        paste(machine, block(SOFTWARE, "Linking a whole directory", "mv"))
+        paste(machine, block(MOUNTED, "Linking a whole directory", "mv"))
     expect_shared(site, site[2])
     for machine in site.machines:
-        expect("remove the link and try again" in machine.run(add, 1), "the command names the remedy")
-        paste(machine, f"etcfs service remove nginx\nrm /etc/nginx\n{add}")
+        expect("remove the link and try again" in machine.run(ADD_NGINX, 1), "the command names the remedy")
+        paste(machine, f"etcfs service remove nginx\nrm /etc/nginx\n{ADD_NGINX}")
         machine.run("test ! -L /etc/nginx && diff -r --no-dereference /etc/nginx /etc.d/nginx")
         for sender in (machine, site[3]):  # n3 keeps its link the longest
             expect_shared(site, sender)

@@ -293,7 +293,6 @@ def a_rebuilt_member_is_not_done_until_it_syncs_or_gives_up_each_path(site):
 def the_page_stops_a_bad_change_at_the_first_machine(site):
     page = Page("docs/rollout.md")
     (wait,), (add, plan) = page.take("Waiting for a change"), page.take("Staged rollouts")
-    page.take("After a failed check")  # It shows only output, which test_checks.py covers.
     expect(all(item.has_run for item in page.items), "these are all commands of the page")
     with _following(site, 3) as (a, b, c):
         for machine in (a, b, c):
@@ -301,10 +300,11 @@ def the_page_stops_a_bad_change_at_the_first_machine(site):
                 (machine.root / "bin" / name).write_text(text)
                 (machine.root / "bin" / name).chmod(0o755)
             machine.sh("mkdir -p nginx/conf.d; echo 'events {}' >nginx/nginx.conf")
+            machine.sh("etcfs sync add --yes /etc/nginx --check 'nginx -t' --reload 'nginx -s reload'")
             machine.sh(confirmed(add.text))
             machine.serve().settle("/etc/nginx")
         expect("3 machines install changes in stages" in a.sh(plan.text.replace("--bake 1m", "--bake 0")), "all three")
-        a.sh(wait.text)
+        a.sh(f"echo 'client_max_body_size 16m;' >nginx/conf.d/uploads.conf && {wait.text}")
         expect(c.text("nginx/conf.d/uploads.conf"), "a good change reaches all machines")
         untouched = [(machine / "nginx").stat().st_mtime_ns for machine in (b, c)]
         save(site[2] / "nginx/broken.conf", "")

@@ -91,7 +91,7 @@ def postfix_has_each_machines_name_and_address(site):
 
 def keepalived_has_each_machines_priority(site):
     path = "/etc/keepalived/keepalived.conf"
-    first, others = RECIPES.take("keepalived")
+    first, = RECIPES.take("keepalived")
     with named_machines(site, 3) as machines:
         for machine in machines:
             _install(machine)
@@ -101,7 +101,7 @@ def keepalived_has_each_machines_priority(site):
         _paste(machines[0], first.text, "%d | 0r $ROOT/tags")
         machines[0].sh("ip address add 10.0.0.100/32 dev eth0")  # as keepalived does on the master
         for machine in machines[1:]:
-            machine.sh(confirmed(others.text))
+            machine.sh(confirmed(first.text.splitlines()[0]))
         for machine in machines:
             machine.serve()
         machines[0].sh(f"etcfs rollout --wait {path}")
