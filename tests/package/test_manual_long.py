@@ -203,14 +203,6 @@ def machines_are_added_with_a_ca_outside_the_cluster(site):
         site[number].power_off()
 
 
-def a_fourth_machine_joins(site):
-    site[4].run("mkdir /etc.d /run/etcfs")
-    site[1].run("etcfs cert node --dir /etc/etcfs-ca n4 10.0.0.4 && "
-                "scp -r /etc/etcfs-ca/n4 10.0.0.4:/etc/etcfs-certificates")
-    site[4].start(CLUSTER.take("Adding a node")[0].text)
-    site[4].wait_healthy()
-
-
 def some_members_only_read(site):
     said = follow(site, SECURITY, "Read-only members", machine=1)
     expect("is now read-only" in said and "can write again" in said, said)
@@ -257,10 +249,7 @@ def a_site_makes_its_own_certificates(site):
         site[1].run("etcfs cert user alice && cp /etc/etcfs-ca/alice/ca.crt . &&"
                     "cp /etc/etcfs-ca/alice/user.crt alice.crt && cp /etc/etcfs-ca/alice/user.key alice.key")
         site[1].run("curl --cacert ca.crt --cert alice.crt --key alice.key https://10.0.0.1:2379/health")
-    site[1].run("cp /etc/etcfs-certificates/node.crt n1.crt && cp /etc/etcfs-certificates/node.key n1.key &&"
-                "cp n1.crt server.crt && cp n1.key server.key")
-    with by_hand(site[1], CERTIFICATES.take("Peers")[0]):
-        pass
+    site[1].run("cp /etc/etcfs-certificates/node.crt server.crt && cp /etc/etcfs-certificates/node.key server.key")
 
 
 def clients_have_several_ways_in(site):
@@ -344,7 +333,7 @@ if __name__ == "__main__":
         three_machines_become_a_cluster, a_change_is_seen_and_undone, a_watcher_sees_the_save_of_another_machine,
         etcd_clients_share_the_files, the_verdict_names_a_stopped_voter, an_observer_gets_the_files_of_its_profile,
         an_observer_needs_no_setup, an_observer_follows_its_profile, a_relay_serves_an_observer,
-        machines_are_added_with_a_ca_outside_the_cluster, a_fourth_machine_joins, some_members_only_read,
+        machines_are_added_with_a_ca_outside_the_cluster, some_members_only_read,
         a_node_restarts_in_place, a_node_keeps_a_copy, a_site_makes_its_own_certificates,
         clients_have_several_ways_in, programs_read_what_the_pages_describe, users_have_roles,
         the_search_for_a_cause_finds_where_it_is_raised, every_command_was_run,

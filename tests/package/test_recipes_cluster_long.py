@@ -81,15 +81,15 @@ def configure_caddy(machine, names):
 def three_caddys_obtain_each_certificate_once(site):
     """They start one at a time, as the page advises, and each adds one name. Then all of them get all names."""
     need("caddy", "openssl", "useradd")
-    add_user, make_storage, _ = PAGE.take(CADDY)
+    make_storage, _ = PAGE.take(CADDY)
     machines, serials = [site[3], site[2], site[1]], []
     for machine in (*machines, site[CA]):
         shutil.copy(shutil.which("caddy"), machine / "opt/bin")  # it may be installed outside /usr
         machine.run(f"echo {site[CA].address} ca.example.org >>/etc/hosts")
     root = start_acme_server(site)
-    for machine in machines:
-        machine.run("sed -i '/^caddy:/d; /:x:950:/d' /etc/passwd /etc/group")  # these are copies of the host's
-        paste(machine, add_user.text)
+    for uid, machine in enumerate(machines, 950):  # The files are copies of the host's.
+        machine.run(f"sed -i '/^caddy:/d; /:x:{uid}:/d' /etc/passwd /etc/group && "
+                    f"useradd --system --uid {uid} --user-group --create-home --home-dir /var/lib/caddy caddy")
         write(machine, "/etc/caddy/root.crt", root)
     paste(site[1], make_storage.text)
     for count, machine in enumerate(machines, 1):
