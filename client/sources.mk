@@ -31,6 +31,7 @@ libclient_a_SOURCES = \
 	client/reload/policy.c client/reload/policy.h \
 	client/reload/reload.c client/reload/reload.h \
 	client/reload/run.c client/reload/run.h \
+	client/reload/sent.c client/reload/sent.h \
 	client/reload/services.c client/reload/services.h \
 	client/reload/unit.c client/reload/unit.h \
 	client/terminal/invocation.c client/terminal/invocation.h \
@@ -44,4 +45,4 @@ CLIENT_GENERATED = client/reload/passed.pb-c.c client/reload/passed.pb-c.h
 nodist_libclient_a_SOURCES = $(CLIENT_GENERATED)
 BUILT_SOURCES += $(CLIENT_GENERATED)
 EXTRA_DIST += client/reload/passed.proto
-client/reload/passed.$(OBJEXT): client/reload/passed.pb-c.h
+client/reload/passed.$(OBJEXT) client/reload/sent.$(OBJEXT): client/reload/passed.pb-c.h

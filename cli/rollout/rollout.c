@@ -267,7 +267,7 @@ static void rollout_print_table(const Etcfs__Control__RolloutSummary *summary, c
 static void rollout_print_reason(const Etcfs__Control__RolloutRow *row, struct arena *arena)
 {
 	const char *what = strcmp(row->by, "watch") == 0
-	                       ? arena_format(arena, "watch --exec '%s'",
+	                       ? arena_format(arena, "the watcher for '%s'",
 	                                      table_escape(proto_bytes(row->path), ROLLOUT_COMMAND_COLUMNS, arena))
 	                       : rollout_text(row->path, arena);
 	fprintf(stderr, "etcfs: %s: %s%s%s\n", visible_string(row->member, arena), what, what[0] != '\0' ? ": " : "",

@@ -37,6 +37,7 @@
 #include "client/node/client.h"
 #include "client/reload/job.h"
 #include "client/reload/passed.h"
+#include "client/reload/sent.h"
 #include "client/reload/services.h"
 #include "client/terminal/table.h"
 
@@ -53,6 +54,9 @@ enum {
 
 #define RELOAD_NEEDS_RESTART "the service needs a restart, because it still has an old mount; see 'etcfs status' there"
 #define RELOAD_KEEPS_CHANGING "the files changed during each check, so the reload was skipped; it will be repeated"
+
+/* The next three enums are independent of each other. They describe the last run, the next one, and the service. A
+ * change can arrive in any state, and a service can get into trouble whatever its run has reported. */
 
 /* Where the last run has left the service. A run can lead from each state to any other but the first. Without a run,
  * systemd's job leads from PENDING or STUCK to any of the last four. */
@@ -159,7 +163,7 @@ static void reload_set_trouble(struct reload *reload, enum watcher_trouble troub
 
 static bool reload_is_rewritten(const struct reload *reload)
 {
-	return rewrites_find(&reload->rewrites).size != 0;
+	return rewrites_find(&reload->rewrites) != NULL;
 }
 
 static void reload_find_trouble(struct reload *reload)
@@ -167,12 +171,15 @@ static void reload_find_trouble(struct reload *reload)
 	AUTO_ARENA struct arena arena = {0};
 	if (reload->trouble == TROUBLE_OLD_MOUNT)
 		return;
-	if (reload_is_rewritten(reload)) {
+	const struct rewrite *rewrite = rewrites_find(&reload->rewrites);
+	if (rewrite != NULL) {
 		const char *text = arena_format(
-		    &arena,
-		    "%.200s is rewritten by the service, its reload or its check, so changes to it may not be "
-		    "reloaded; keep that file on the local disk",
-		    table_escape(rewrites_find(&reload->rewrites), 0, &arena));
+		    &arena, "%.200s %s may not be reloaded; keep such files on the local disk",
+		    table_escape(rewrite->key, 0, &arena),
+		    rewrite->is_new || rewrite->is_gone
+		        ? "is one of the files that the service, its reload or its check keeps creating, so new and "
+		          "deleted files"
+		        : "is rewritten by the service, its reload or its check, so changes to it");
 		reload_set_trouble(reload, TROUBLE_REWRITES, text);
 		return;
 	}
@@ -310,6 +317,8 @@ static void reload_note_job(struct reload *reload, const struct job_result *resu
 	                                            [JOB_EXITED] = WATCHER_RELOAD_FAILED,
 	                                            [JOB_FAILED] = WATCHER_RELOAD_FAILED};
 	reload->state = states[result->status];
+	if (!reload_has_job(reload))
+		sent_forget(reload->target.unit, reload->path);
 	if (result->status == JOB_EXITED || result->status == JOB_DONE)
 		reload->target.request.has_exited = result->status == JOB_EXITED;
 	reload_keep_output(reload, &result->shell);
@@ -333,13 +342,21 @@ static bool reload_run_unit(struct reload *reload, enum freshness freshness)
 	AUTO_ARENA struct arena arena = {0};
 	const struct local_service *service = &reload->service;
 	struct reload_target target = reload->target;
+	if (sent_has(target.unit, reload->path, reload->followed.checksum)) {
+		const struct job_result result = job_resume(target.unit, reload_name_job(reload, &arena), &arena);
+		reload_note_job(reload, &result);
+		return true;
+	}
 	if (service->name != NULL && (service->restarts || freshness == MAY_BE_FRESH) &&
 	    services_started_with(service->name, reload->followed.digest))
 		target.request.verb = VERB_NONE;
 	else if (service->name != NULL) /* The record must not stand for the files that the service reads next. */
 		services_forget_start(service->name);
+	sent_note(target.unit, reload->path, reload->followed.checksum);
 	const struct job_result result = job_run(&target, reload_name_job(reload, &arena), &arena);
-	if (result.status != JOB_DEFERRED)
+	if (result.status == JOB_DEFERRED)
+		sent_forget(target.unit, reload->path);
+	else
 		reload_note_job(reload, &result);
 	return result.status != JOB_DEFERRED;
 }
@@ -574,7 +591,7 @@ static void reload_add_events(struct reload *reload, const Etcfs__Control__Chang
 		if (!followed_has(&reload->followed, key) ||
 		    (!has_failed && followed_is_temporary(&reload->followed, key)))
 			continue;
-		if (rewrites_add(&reload->rewrites, key, change->revision, is_own))
+		if (rewrites_add(&reload->rewrites, change->events[at], change->revision, is_own))
 			continue;
 		bool is_habit = rewrites_are_habit(&reload->rewrites);
 		if (is_habit)

@@ -239,10 +239,11 @@ static bool choose_removes(const struct name *name)
 	       !name_exists(name, name->decision.step == STEP_PUBLISH ? SIDE_LOCAL : SIDE_CLUSTER);
 }
 
+/* Discarding a local edit only brings back a version that this machine has already had. */
 static bool choose_needs_stage(const struct name *name)
 {
-	return name->decision.is_chosen && name_is_to_apply(name) && !name_controls_access(name) &&
-	       !name->decision.leads_to_access;
+	return name->decision.is_chosen && name_is_to_apply(name) && !name_is_base(name, SIDE_CLUSTER) &&
+	       !name_controls_access(name) && !name->decision.leads_to_access;
 }
 
 /* Asks the questions about the last round, a dry run. */

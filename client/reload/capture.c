@@ -70,6 +70,16 @@ void capture_read(struct capture *capture)
 		capture_keep(capture, bytes_of(piece, (size_t)size));
 }
 
+/* sshd ends its lines with CR LF. Returns the new size. */
+static int capture_end_lines(char *text, size_t size)
+{
+	int kept = 0;
+	for (size_t at = 0; at < size; at++)
+		if (text[at] != '\r' || at + 1 == size || text[at + 1] != '\n')
+			text[kept++] = text[at];
+	return kept;
+}
+
 const char *capture_close(struct capture *capture, struct arena *arena)
 {
 	capture_read(capture);
@@ -77,7 +87,7 @@ const char *capture_close(struct capture *capture, struct arena *arena)
 	close(capture->reader);
 	close(capture->lifeline);
 	TEMP_FAILURE_RETRY(waitpid(capture->standby, NULL, 0));
-	int size = (int)capture->tail_bytes;
+	int size = capture_end_lines(capture->tail, capture->tail_bytes);
 	while (size > 0 && capture->tail[size - 1] == '\n')
 		size--;
 	if (capture->total_bytes > capture->tail_bytes)

@@ -8,7 +8,10 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/crc32c.h"
 #include "client/reload/job.h"
+
+#define RELOAD_UNIT_FILES "systemctl daemon-reload"
 
 enum { RELOAD_TICK_US = 4000 /* by which the timestamp of a file can be early */, RELOAD_POLL_MS = 250 };
 
@@ -118,31 +121,73 @@ static struct job_result reload_of_shell(struct shell_result shell)
 	return (struct job_result){.status = shell.failure != NULL ? JOB_FAILED : JOB_DONE, .shell = shell};
 }
 
-static void reload_add(struct reload_result *all, const struct job_result *next, const char *unit,
-                       struct reload_memory *memory, struct arena *arena)
+/* One pass over the reloads of a path. */
+struct reload_pass {
+	struct reload_result all;
+	struct reload_memory before, *memory;
+	bool has_job;      /* One of the reloads in `passed` names a unit. */
+	bool has_recovery; /* A reload that had failed has succeeded, so the later ones may have new input. */
+	struct arena *arena;
+};
+
+static const char *reload_checksum(const char *reload, struct arena *arena)
 {
-	shell_append(&all->shell, &next->shell, arena);
-	all->must_repeat |= next->status == JOB_FAILED || next->status == JOB_EXITED;
-	all->idle_ms = next->idle_ms;
-	if (next->status == JOB_EXITED)
-		reload_list_add(&memory->exited, unit, arena);
-	if (next->status == JOB_PENDING || next->status == JOB_STUCK)
-		reload_list_add(&memory->pending, unit, arena);
+	return arena_format(arena, "%08x", crc32c(0, bytes_of_string(reload)));
 }
 
-static struct reload_result reload_end(struct reload_result all, struct reload_memory *memory)
+static bool reload_has_passed(const struct reload_memory *memory, const char *reload)
 {
-	if (all.must_repeat)
-		memory->pending = NULL;
-	else if (memory->pending == NULL)
-		memory->exited = NULL;
-	return all;
+	AUTO_ARENA struct arena arena = {0};
+	return reload_list_has(memory->passed, reload_checksum(reload, &arena), &arena);
+}
+
+bool reload_is_incomplete(const struct synced *synced, const struct reload_memory *memory)
+{
+	bool lacks_one = reload_has_unit_files(synced) && !reload_has_passed(memory, RELOAD_UNIT_FILES);
+	for (size_t at = 0; at < synced->reloads.count; at++)
+		lacks_one |= !reload_has_passed(memory, synced->reloads.words[at]);
+	return memory->passed != NULL && lacks_one;
+}
+
+static struct reload_pass reload_begin(struct reload_memory *memory, struct arena *arena)
+{
+	const struct reload_pass pass = {.before = *memory, .memory = memory, .arena = arena};
+	memory->pending = memory->passed = NULL;
+	return pass;
+}
+
+/* `unit` is NULL for a command. */
+static void reload_add(struct reload_pass *pass, const char *reload, const char *unit, struct job_result next)
+{
+	struct reload_memory *memory = pass->memory;
+	bool has_failed = next.status == JOB_FAILED || next.status == JOB_EXITED;
+	shell_append(&pass->all.shell, &next.shell, pass->arena);
+	pass->all.must_repeat |= has_failed;
+	pass->all.idle_ms = next.idle_ms;
+	pass->has_job |= !has_failed && unit != NULL;
+	pass->has_recovery |= !has_failed && !reload_has_passed(&pass->before, reload);
+	if (!has_failed)
+		reload_list_add(&memory->passed, reload_checksum(reload, pass->arena), pass->arena);
+	if (next.status == JOB_EXITED)
+		reload_list_add(&memory->exited, unit, pass->arena);
+	if (next.status == JOB_PENDING || next.status == JOB_STUCK)
+		reload_list_add(&memory->pending, unit, pass->arena);
+}
+
+static struct reload_result reload_end(struct reload_pass *pass)
+{
+	bool is_over = !pass->all.must_repeat && pass->memory->pending == NULL;
+	if (is_over || !pass->has_job)
+		pass->memory->passed = NULL;
+	if (is_over)
+		pass->memory->exited = NULL;
+	return pass->all;
 }
 
 /* sd_booted(3): without a running systemd, there is nothing to reload. */
 static struct job_result reload_unit_files(struct arena *arena)
 {
-	const struct shell_job job = {.name = reload_name("systemctl daemon-reload", arena),
+	const struct shell_job job = {.name = reload_name(RELOAD_UNIT_FILES, arena),
 	                              .words = SYSTEMCTL("daemon-reload")};
 	const struct shell_result result = shell_run(&job, arena);
 	return reload_of_shell(access("/run/systemd/system", F_OK) == 0 ? result : (struct shell_result){0});
@@ -169,35 +214,39 @@ static struct job_result reload_one(const struct synced *synced, const char *rel
 	return reload_of_shell((struct shell_result){.failure = failure, .timed_out = true});
 }
 
+/* For a reload that has run before, and has not failed. */
+static struct job_result reload_follow_up(const struct reload_pass *pass, const char *reload, const char *unit)
+{
+	if (unit == NULL || !reload_list_has(pass->before.pending, unit, pass->arena))
+		return (struct job_result){.status = JOB_DONE};
+	return job_resume(unit, reload_name(reload, pass->arena), pass->arena);
+}
+
 struct reload_result reload_run(const struct synced *synced, struct reload_memory *memory, struct arena *arena)
 {
-	struct reload_result all = {0};
-	memory->pending = NULL;
-	if (reload_has_unit_files(synced)) {
-		const struct job_result result = reload_unit_files(arena);
-		reload_add(&all, &result, "", memory, arena);
-	}
+	struct reload_pass pass = reload_begin(memory, arena);
+	if (reload_has_unit_files(synced))
+		reload_add(&pass, RELOAD_UNIT_FILES, NULL, reload_unit_files(arena));
 	for (size_t at = 0; at < synced->reloads.count; at++) {
-		const char *reload = synced->reloads.words[at];
-		const struct job_result result = reload_one(synced, reload, memory->exited, arena);
-		reload_add(&all, &result, job_parse(reload).unit, memory, arena);
+		const char *reload = synced->reloads.words[at], *unit = job_parse(reload).unit;
+		bool has_job = unit != NULL && !pass.has_recovery && reload_has_passed(&pass.before, reload);
+		reload_add(&pass, reload, unit,
+		           has_job ? reload_follow_up(&pass, reload, unit)
+		                   : reload_one(synced, reload, memory->exited, arena));
 	}
-	return reload_end(all, memory);
+	return reload_end(&pass);
 }
 
 struct reload_result reload_resume(const struct synced *synced, struct reload_memory *memory, struct arena *arena)
 {
-	struct reload_result all = {0};
-	const char *pending = memory->pending;
-	memory->pending = NULL;
+	struct reload_pass pass = reload_begin(memory, arena);
+	if (reload_has_unit_files(synced))
+		reload_add(&pass, RELOAD_UNIT_FILES, NULL, (struct job_result){.status = JOB_DONE});
 	for (size_t at = 0; at < synced->reloads.count; at++) {
 		const char *reload = synced->reloads.words[at], *unit = job_parse(reload).unit;
-		if (unit == NULL || !reload_list_has(pending, unit, arena))
-			continue;
-		const struct job_result result = job_resume(unit, reload_name(reload, arena), arena);
-		reload_add(&all, &result, unit, memory, arena);
+		reload_add(&pass, reload, unit, reload_follow_up(&pass, reload, unit));
 	}
-	return reload_end(all, memory);
+	return reload_end(&pass);
 }
 
 bool reload_revive_all(const struct synced *synced)

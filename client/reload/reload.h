@@ -14,6 +14,9 @@ struct reload_memory {
 	const char *exited;
 	/* systemd is still working on the jobs of these units. */
 	const char *pending;
+	/* While some reloads have failed or are pending: the checksums of all that have not failed, if one of these has
+	 * sent a job. The caller clears it when the files change. */
+	const char *passed;
 };
 
 struct reload_result {
@@ -26,7 +29,10 @@ struct reload_result {
 unsigned reload_count(const struct synced *synced);
 /* One of the path's units that is starting, stopping or reloading, or NULL. reload_run() would have to wait for it. */
 const char *reload_find_busy(const struct synced *synced);
-/* All of them run, even if one fails. No unit is started while --stopped-if is true. */
+/* Whether `passed` is set, and lacks a reload, so that reload_run() has to repeat that. */
+bool reload_is_incomplete(const struct synced *synced, const struct reload_memory *memory);
+/* All of them run, even if one fails, but a unit in `passed` gets no second job. No unit is started while --stopped-if
+ * is true. */
 struct reload_result reload_run(const struct synced *synced, struct reload_memory *memory, struct arena *arena);
 /* Judges the pending jobs, without waiting for them. */
 struct reload_result reload_resume(const struct synced *synced, struct reload_memory *memory, struct arena *arena);

@@ -13,7 +13,6 @@
 #define SERVICES_BEFORE_NAME SERVICES_UNITS "/etcfs-reload@"
 #define SERVICES_AFTER_NAME ".service.d/service.conf" /* It sorts after override.conf, so its KEY applies. */
 #define SERVICES_SECTION "\n[X-Etcfs]\n"
-#define SERVICES_STARTS "/run/etcfs-services"
 enum { SERVICES_RECORD_BYTES_MAX = 64 };
 
 const char *services_path(const char *name, struct arena *arena)

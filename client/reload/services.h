@@ -10,6 +10,7 @@
 #include "client/reload/run.h"
 
 #define SERVICES_UNITS "/etc/systemd/system"
+#define SERVICES_STARTS "/run/etcfs-services"
 /* The drop-in sets this variable to the service's name, so that `etcfs watch` reads it. */
 #define SERVICES_VARIABLE "ETCFS_SERVICE"
 

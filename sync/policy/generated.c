@@ -51,6 +51,20 @@ static void generated_note_change(struct name *name, const struct reload_run *la
 		generated_count(name, last);
 }
 
+/* If each run leaves a file of a new name, the earlier ones are never rewritten, so they would pass the experiment. But
+ * publishing them causes further runs, here or on other machines. So they are held together with the latest one. */
+static void generated_hold_series(struct names *names, const struct reload_run *last)
+{
+	bool has_latest = false;
+	FOR_EACH_NAME(name, names)
+		has_latest |= name->saved.mark == CAUSE_GENERATED && name->facts.has_changed[SIDE_LOCAL] &&
+		              name->facts.before.mode == 0;
+	FOR_EACH_NAME(name, names)
+		if (has_latest && generated_is_suspect(name) && name->base.mode == 0 &&
+		    name->saved.mark == CAUSE_NONE && name->facts.ctime_ns < last->ended_ns)
+			name->saved.mark = CAUSE_GENERATED;
+}
+
 void generated_note(struct names *names, const struct reload_run *last, int64_t now_ns)
 {
 	bool is_over = now_ns > last->ended_ns + GENERATED_AFTER_NS || now_ns < last->began_ns;
@@ -68,6 +82,7 @@ void generated_note(struct names *names, const struct reload_run *last, int64_t 
 		if (last->may_be_outdated && name->facts.has_changed[SIDE_LOCAL] && name_exists(name, SIDE_LOCAL))
 			name->saved.rewrites = MAX(name->saved.rewrites, GENERATED_SUSPECT);
 	}
+	generated_hold_series(names, last);
 }
 
 static bool generated_is_recent(const struct name *name, int64_t now_ns)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Finds files that the reload itself rewrites each time, as postmap does. Publishing them would make every machine
- * reload forever.
+ * reload forever. A check that writes files counts as a part of the reload, or as the reload if the path has none.
  *
  * An administrator can save a file during a reload, too, and inotify does not say who wrote it. So such a file waits
  * for an experiment: the reload runs again, which an edit needs anyway. If that leaves the file alone, it is published.

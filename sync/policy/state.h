@@ -90,15 +90,15 @@ struct state {
 	struct cause trouble; /* a hold of the whole path */
 	const char *output;   /* of a check or reload that has failed; NULL: none */
 	uint32_t checksum;    /* of the file */
-	bool reload_is_due;
-	size_t size;        /* of the file */
-	const char *spares; /* for saving it on a full disk (sync/machine/spare.h); NULL: none may be used */
+	bool reload_is_due;   /* all of the path's reloads have to run */
+	size_t size;          /* of the file */
+	const char *spares;   /* for saving it on a full disk (sync/machine/spare.h); NULL: none may be used */
 };
 
-/* The service may not have the local files yet: its reload is due, or systemd is still working on it. */
+/* The service may not have the local files yet: a reload is due, or systemd is still working on one. */
 static inline bool state_awaits_reload(const struct state *state)
 {
-	return state->reload_is_due || state->units.pending != NULL;
+	return state->reload_is_due || state->units.pending != NULL || state->units.passed != NULL;
 }
 
 /* The state of a path that was never synced. */

@@ -62,7 +62,7 @@ static struct reload_run commands_begin_run(const struct round *round)
 }
 
 /* Without a preview, a check can write below the path, and each of its runs would then cause the next one. So if files
- * have changed during a check, it counts as a part of the reload, whose output sync/policy/generated.h finds. */
+ * have changed during a check, it counts as a reload, or as a part of one: sync/policy/generated.h finds its output. */
 static struct shell_result commands_run_checks(struct round *round, const struct preview *preview)
 {
 	uint64_t began_ms = commands_begin(round, checks_count(round->synced));
@@ -70,8 +70,7 @@ static struct shell_result commands_run_checks(struct round *round, const struct
 	struct shell_result result = checks_run(round->synced, preview, &round->arena);
 	run.ended_ns = clock_wall_ns();
 	commands_end(round, began_ms, &result);
-	if (preview != NULL || checks_count(round->synced) == 0 || reload_count(round->synced) == 0 ||
-	    source_unrest_ms(&round->source) == 0)
+	if (preview != NULL || checks_count(round->synced) == 0 || source_unrest_ms(&round->source) == 0)
 		return result;
 	if (round->has_writing_check)
 		round->state.reload.ended_ns = run.ended_ns;
@@ -204,6 +203,11 @@ static bool commands_is_being_saved(const struct name *name)
 	       name_age_ms(name, clock_steady_ms()) < SETTLE_MS;
 }
 
+static bool commands_reload_is_due(const struct round *round)
+{
+	return round->state.reload_is_due || reload_is_incomplete(round->synced, &round->state.units);
+}
+
 /* NULL: systemd is working on none of the path's jobs. */
 static const char *commands_first_pending(struct round *round)
 {
@@ -222,7 +226,8 @@ static void commands_await_unit(struct round *round, const char *unit)
  * remains due, so the service repeats it after 4 seconds, and then at intervals that double up to a minute
  * (worker_rest_ms()). The first reload that succeeds ends the cause.
  *
- * A job that systemd is still working on is not due, even if it is overdue, so only a new change leads to another. */
+ * A job that has succeeded, or that systemd is still working on, is not due, even if it is overdue or another reload
+ * of the path has failed. Only a new change leads to another. */
 static void commands_note_reload(struct round *round, const struct reload_result *result)
 {
 	struct state *state = &round->state;
@@ -230,7 +235,7 @@ static void commands_note_reload(struct round *round, const struct reload_result
 	state->reload.ended_ns = clock_wall_ns() - (int64_t)(result->idle_ms * CLOCK_NS_PER_MS);
 	if (pending != NULL)
 		state->reload.ended_ns += COMMANDS_PENDING_NS;
-	state->reload_is_due = result->must_repeat;
+	state->reload_is_due = result->must_repeat && state->units.passed == NULL;
 	round->reload_failure = result->shell.failure;
 	if (result->shell.failure != NULL) {
 		state->trouble = cause_with(&round->arena, CAUSE_RELOAD_FAILED, result->shell.failure);
@@ -254,11 +259,14 @@ static void commands_run_reload(struct round *round)
 	uint64_t began_ms = commands_begin(round, reload_count(round->synced));
 	if (!round->has_writing_check)
 		state->reload = commands_begin_run(round);
+	if (state->reload_is_due)
+		state->units.passed = NULL;
+	bool runs_all = state->units.passed == NULL;
 	const struct reload_result result = reload_run(round->synced, &state->units, &round->arena);
 	commands_note_reload(round, &result);
 	commands_end(round, began_ms, &result.shell);
 	FOR_EACH_NAME(name, &state->names) {
-		name->saved.is_reloaded = !name_is_base(name, SIDE_LOCAL);
+		name->saved.is_reloaded = !name_is_base(name, SIDE_LOCAL) && (runs_all || name->saved.is_reloaded);
 		if (name->saved.tested.is_edit && state->verification.phase == VERIFY_TESTING)
 			name->saved.tested.is_unread = !files_is_on_disk(&round->source, name, &name->saved.tested.new);
 	}
@@ -288,8 +296,8 @@ static bool commands_find_busy(struct round *round)
 
 void commands_recall_wait(struct round *round)
 {
-	const struct state *state = &round->state;
-	const char *unit = state->reload_is_due ? reload_find_busy(round->synced) : commands_first_pending(round);
+	const char *unit =
+	    commands_reload_is_due(round) ? reload_find_busy(round->synced) : commands_first_pending(round);
 	if (unit != NULL)
 		commands_await_unit(round, unit);
 }
@@ -344,24 +352,39 @@ bool commands_may_reload(struct round *round)
 	return false;
 }
 
+/* On a path without a reload, the checks alone show whether a file is generated. It does not matter if they fail,
+ * because they run again before anything is published. */
+static void commands_skip_reload(struct round *round)
+{
+	struct state *state = &round->state;
+	bool has_checks = checks_count(round->synced) != 0;
+	bool is_experiment =
+	    has_checks && state->reload_is_due && generated_needs_reload(&state->names, clock_wall_ns());
+	state->reload_is_due = false;
+	state->units.pending = state->units.passed = NULL;
+	if (is_experiment)
+		commands_run_checks(round, NULL);
+	FOR_EACH_NAME(name, &state->names) {
+		name->saved.is_reloaded |= is_experiment && generated_is_suspect(name);
+		name->saved.rewrites = has_checks ? name->saved.rewrites : 0;
+	}
+}
+
 void commands_reload(struct round *round)
 {
 	struct state *state = &round->state;
 	state->reload_is_due |=
 	    !verify_is_running(&state->verification) && generated_needs_reload(&state->names, clock_wall_ns());
-	if (reload_count(round->synced) == 0) {
-		state->reload_is_due = false;
-		state->units.pending = NULL;
-		for (size_t at = 0; at < state->names.count; at++)
-			state->names.all[at]->saved.rewrites = 0;
-	}
-	if (!state->reload_is_due && state->units.pending != NULL) {
+	if (reload_count(round->synced) == 0)
+		commands_skip_reload(round);
+	bool is_due = commands_reload_is_due(round);
+	if (!is_due && state_awaits_reload(state)) {
 		commands_resume_reload(round);
 		return;
 	}
-	if (!state->reload_is_due && round->is_asked)
+	if (!is_due && round->is_asked)
 		round->unit_failure = reload_find_failure(round->synced, &round->arena);
-	if (!state->reload_is_due || names_have(&state->names, name_is_staged))
+	if (!is_due || names_have(&state->names, name_is_staged))
 		return;
 	if (commands_delay_reload(round)) {
 		state->trouble = state->trouble.code != CAUSE_NONE ? state->trouble : round->trouble_before;

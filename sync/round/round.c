@@ -258,7 +258,7 @@ static enum err round_save(struct round *round, struct problem *problem)
 	if (!round_has_local(round))
 		return state_save_trouble(round->synced, round->state.trouble, round->source.location.is_exposed,
 		                          round->state.spares, problem);
-	if (!state_has_holds(&round->state))
+	if (!state_has_holds(&round->state) || (round->phase == PHASE_APPLIED && !round_has_failed_command(round)))
 		round->state.output = NULL;
 	TRY(state_save(round->synced, &round->state, problem));
 	if (names_have(&round->state.names, name_is_done) && (round->watcher == NULL || !round->was_unwatched))

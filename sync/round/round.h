@@ -105,5 +105,7 @@ struct cause round_cause(const struct round *round);
 struct cause round_trouble(const struct round *round);
 /* The same, or else the state of its test or its stage. */
 struct cause round_summarize(const struct round *round, struct arena *arena);
+/* Whether a failed check or reload holds the path, or one of its files. */
+bool round_has_failed_command(const struct round *round);
 /* Of the check, reload or test that has failed; NULL: none. */
 const char *round_output(const struct round *round);

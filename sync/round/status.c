@@ -89,17 +89,24 @@ struct cause round_summarize(const struct round *round, struct arena *arena)
 	return NO_CAUSE;
 }
 
+static bool round_has_failed_check(const struct name *name)
+{
+	return cause_is(name->decision.cause, CLASS_CHECK);
+}
+
+bool round_has_failed_command(const struct round *round)
+{
+	const struct state *state = &round->state;
+	return state->trouble.code == CAUSE_RELOAD_FAILED || cause_is(state->trouble, CLASS_CHECK) ||
+	       names_have(&state->names, round_has_failed_check);
+}
+
 const char *round_output(const struct round *round)
 {
 	const struct state *state = &round->state;
 	if (state->trouble.code == CAUSE_NONE && verify_has_failed(&state->verification))
 		return state->verification.output;
-	return state_has_holds(state) ? state->output : NULL;
-}
-
-static bool round_has_failed_check(const struct name *name)
-{
-	return cause_is(name->decision.cause, CLASS_CHECK);
+	return round_has_failed_command(round) ? state->output : NULL;
 }
 
 enum path_state round_state(const struct round *round)
@@ -107,8 +114,7 @@ enum path_state round_state(const struct round *round)
 	const struct state *state = &round->state;
 	if (state->trouble.code == CAUSE_RELOAD_FAILED)
 		return PATH_RELOAD_FAILED;
-	if (cause_is(state->trouble, CLASS_CHECK) || names_have(&state->names, round_has_failed_check) ||
-	    verify_has_failed(&state->verification))
+	if (round_has_failed_command(round) || verify_has_failed(&state->verification))
 		return PATH_CHECK_FAILED;
 	if (state_has_holds(state))
 		return HAS_BUG(SYNC_PENDING_UNREPORTED) ? PATH_SAME : PATH_HELD;

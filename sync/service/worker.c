@@ -28,6 +28,7 @@ enum {
 	WORKER_AGAIN_MS = 1000,    /* also between the rounds while local events do not stop */
 	WORKER_RETRY_MS = 4000,    /* for a hold; it doubles up to WORKER_ALL_MS */
 	WORKER_ALL_MS = 60 * 1000,
+	WORKER_ECHOES_MAX = 3, /* rounds in a row whose failing check has changed files, before they slow down */
 	WORKER_REST_MS_PER_FILE =
 	    24, /* a listing takes microseconds for each, so an idle path costs 0.05 % of a core */
 };
@@ -51,6 +52,7 @@ struct worker {
 	struct changes changes; /* of both sides, that no complete round has seen */
 	enum round_kind kind;
 	bool has_templates;
+	unsigned echoes;         /* see worker_damp_echoes() */
 	uint32_t facts_checksum; /* from before they were last rendered */
 	size_t deletions;        /* in the cluster, that are not applied yet */
 	uint64_t first_deletion_ms, last_deletion_ms;
@@ -273,6 +275,22 @@ static bool worker_is_unjudged(const struct name *name)
 	return name->facts.is_busy && name_age_ms(name, clock_steady_ms()) < SETTLE_MS;
 }
 
+/* Each round repeats a failed check. If that writes below the path, its own events would start the next round at once,
+ * for as long as it fails. So they wait for the usual retry. Any later event still starts a round. */
+static void worker_damp_echoes(struct worker *worker, const struct round *round)
+{
+	bool is_echo = round->has_writing_check && round_state(round) == PATH_CHECK_FAILED &&
+	               !names_have(&round->state.names, name_is_done);
+	worker->echoes = is_echo ? worker->echoes + 1 : 0;
+	if (worker->echoes < WORKER_ECHOES_MAX)
+		return;
+	changes_add_all(&worker->changes, &worker->watches.changes);
+	changes_clear(&worker->watches.changes);
+	worker->first_event_ms = worker->unrest_ms = 0;
+	uint64_t rest_ms = (uint64_t)WORKER_RETRY_MS * (worker->echoes - WORKER_ECHOES_MAX + 1);
+	worker->due_ms = clock_steady_ms() + MIN(rest_ms, WORKER_ALL_MS);
+}
+
 /* A round that ends early leaves its changes for the next one. */
 static void worker_plan(struct worker *worker, const struct round *round)
 {
@@ -303,6 +321,7 @@ static void worker_plan(struct worker *worker, const struct round *round)
 	/* Files that the round has put off get another one as soon as the events stop. */
 	worker->first_event_ms = worker_unrest_ms(worker) != 0 ? now_ms : 0;
 	worker->unrest_ms = worker->first_event_ms != 0 ? worker->unrest_ms : 0;
+	worker_damp_echoes(worker, round);
 }
 
 static void worker_report(struct worker *worker, const struct round *round)

@@ -154,6 +154,7 @@ int64_t state_full_disk_ns(const struct synced *synced)
 	PLAIN(outage.live_ms, outage_live_ms)                                                                          \
 	PLAIN(outage.revision, outage_revision)                                                                        \
 	TEXT(units.pending, pending_units)                                                                             \
+	TEXT(units.passed, passed_reloads)                                                                             \
 	TEXT(units.exited, exited_units)                                                                               \
 	TEXT(own_lines, own_lines)                                                                                     \
 	PLAIN(reload_is_due, reload_is_due)                                                                            \

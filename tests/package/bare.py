@@ -30,12 +30,17 @@ def copy_libraries(program, root):
 
 class Bare(Site):
     """A cluster of one node, with the default settings. It sees this machine's /usr, read-only, and so needs no
-    download. If a subclass names `tools`, it is a new system of this machine's Debian release with those packages."""
+    download. If a subclass names `tools`, it is a new system of this machine's Debian release with those packages.
+    With a `suite`, it is one of that release."""
 
     tools, units = (), ("etcfs-sync", "'etcfs-reload@*'")
 
-    def __init__(self, count=1):
-        super().__init__(platform.freedesktop_os_release()["VERSION_CODENAME"] if self.tools else None, None, count)
+    def __init__(self, count=1, suite=None):
+        if suite:
+            self.tools = (*self.tools, "systemd", "procps")
+        elif self.tools:
+            suite = platform.freedesktop_os_release()["VERSION_CODENAME"]
+        super().__init__(suite, None, count)
 
     def fill(self, root):
         if self.tools:

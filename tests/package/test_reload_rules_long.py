@@ -5,9 +5,12 @@
 With `etcfs service add`, the service reads the mount. With `etcfs sync add`, it reads a checked copy. People edit on
 the mount in both cases. Each case runs for both ways, and expects the same, except where it asks `is_copy`: no watcher
 can keep a saved file from a service that reads it. tests/sync/test_mounted_services.py has the cheap cases for CI.
+
+Everything runs under this machine's systemd (252 on Debian 12), and again under the 257 of Debian 13.
 """
 
 import copy
+import functools
 import itertools
 
 from bare import Bare
@@ -37,12 +40,13 @@ NUMBERS = itertools.count(1)
 
 
 class Way(Bare):
-    def __init__(self, is_copy, count=1):
-        super().__init__(count)
+    def __init__(self, is_copy, suite=None, count=1):
+        super().__init__(count, suite)
         self.is_copy = is_copy
 
     def fill(self, root):
         super().fill(root)
+        sh("grep -q ^app: etc/group || echo app:x:1998: >>etc/group; rm -f etc/hostname", cwd=root)
         (root / "opt/load").write_text(LOAD, encoding="ascii")
         (root / "opt/load").chmod(0o755)
 
@@ -50,8 +54,8 @@ class Way(Bare):
 class Fleet(Way):
     """n1 and n2 are members, and n3 is an observer."""
 
-    def __init__(self, is_copy):
-        super().__init__(is_copy, 3)
+    def __init__(self, is_copy, suite=None):
+        super().__init__(is_copy, suite, 3)
 
     def start_cluster(self):
         for machine in self.machines:  # `etcfs setup` writes to the place for which it was built
@@ -248,6 +252,26 @@ def a_slow_restart_is_neither_repeated_nor_reverted(way):
     expect(service.runs() == ["start"] and service.run("cat DIR/conf") == "second\n", service.runs())
 
 
+def a_slow_restart_outlasts_its_watcher_and_the_failure_of_another_reload(way):
+    service = Service(way, GATE, "TimeoutStartSec=1h", is_added=False)
+    restart = "--reload 'systemctl restart NAME'"
+    watch = f"systemd-run --unit NAME-watcher /opt/etcfs watch {restart} /NAME"
+    other = "--reload 'echo other >>/var/log/NAME.other; test ! -e /run/NAME.fails'"
+    service.run(f"etcfs sync add --yes DIR {restart} {other}" if way.is_copy else watch)
+    service.wait_state("done")
+    service.run("touch /run/NAME.slow /run/NAME.fails && : >/var/log/NAME && : >/var/log/NAME.other")
+    service.save("second")
+    if way.is_copy:
+        service.wait("grep other /var/log/NAME.other", "sync has stopped waiting for the restart")
+        service.run("rm /run/NAME.slow")
+        service.wait("[ $(grep -c other /var/log/NAME.other) -ge 2 ] && rm /run/NAME.fails", "the other is repeated")
+    else:
+        service.wait("systemctl show -P SubState NAME | grep start-post", "the restart has begun")
+        service.run("systemctl restart NAME-watcher && rm /run/NAME.slow")
+    service.wait_state("done")
+    expect(service.runs() == ["start"], service.runs())
+
+
 def the_restarts_of_a_loop_do_not_count_against_its_fix(way):
     service = Service(way, "Restart=on-failure", "RestartSec=3s")
     service.run("touch /run/NAME.busy && systemctl kill --signal KILL NAME")
@@ -291,19 +315,26 @@ def a_failed_service_is_not_started_on_a_refused_file(way):
     service.wait_loaded("second")
 
 
-def a_loop_that_several_machines_feed_ends(fleet):
-    """Each check writes a file of its own, a common one, and a temporary one."""
-    check = ("cd DIR; date +%N >stamp.$(cat /proc/sys/kernel/hostname); date +%N >new.$$ && mv new.$$ common; "
-             "echo check >>/var/log/NAME")
+def _feed_a_loop(fleet, check, said):
     service = Service(fleet.on(2), is_added=False)
     twin = service.also_on(fleet.on(1))
     for one in service, twin:
-        one.add(check, status=None)
+        one.add(f"cd DIR; {check}; echo check >>/var/log/NAME", status=None)
     service.save("second")
     for one in service, twin:
         one.way.wait(one.fill("[ $(($(date +%s) - $(stat -c %Y /var/log/NAME))) -gt 12 ]"),
                      "the runs have ended", 150)
-    expect("rewrit" in service.report(), service.report())
+    expect(said in service.report(), service.report())
+
+
+def a_loop_that_several_machines_feed_ends(fleet):
+    """Each check writes a file of its own, a common one, and a temporary one."""
+    _feed_a_loop(fleet, "date +%N >stamp.$(cat /proc/sys/kernel/hostname); date +%N >new.$$ && mv new.$$ common",
+                 "rewrit")
+
+
+def a_loop_of_new_names_on_several_machines_ends(fleet):
+    _feed_a_loop(fleet, "date >log.$(date +%N)", "generated" if fleet.is_copy else "keeps creating")
 
 
 def a_stopped_service_stays_stopped(way):
@@ -422,6 +453,7 @@ def a_boot_reloads_nothing_and_only_a_copy_survives_a_typo(way):
 
 
 SIDE_BY_SIDE = (a_reload_that_hangs_fails_after_a_minute, a_slow_restart_is_neither_repeated_nor_reverted,
+                a_slow_restart_outlasts_its_watcher_and_the_failure_of_another_reload,
                 a_change_during_a_start_is_loaded_after_it, the_restarts_of_a_loop_do_not_count_against_its_fix,
                 a_service_that_has_hit_its_start_limit_is_started_for_its_fix,
                 a_service_that_exits_with_143_at_its_stop_stays_stopped,
@@ -440,9 +472,10 @@ SIDE_BY_SIDE = (a_reload_that_hangs_fails_after_a_minute, a_slow_restart_is_neit
                 a_directory_can_be_empty_and_the_service_can_be_installed_later)
 GROUPS = ((Way, SIDE_BY_SIDE), (Way, [a_boot_reloads_nothing_and_only_a_copy_survives_a_typo]),
           (Fleet, [a_save_on_another_member_is_reloaded_once, an_observer_reloads_once_too,
-                   a_loop_that_several_machines_feed_ends]))
+                   a_loop_that_several_machines_feed_ends, a_loop_of_new_names_on_several_machines_ends]))
 
 if __name__ == "__main__":
-    run_groups(*(Group(site(label == "sync"), *cases, label=label, jobs=3) for label in ("watcher", "sync")
+    run_groups(*(Group(functools.partial(site, way == "sync", suite), *cases, label=f"{way}{ending}", jobs=3)
+                 for suite, ending in ((None, ""), ("trixie", "-trixie")) for way in ("watcher", "sync")
                  for site, cases in GROUPS),
-               needs=["systemctl", "ip", "nsenter", "unshare"], prepare=need_control_groups)
+               needs=["systemctl", "ip", "nsenter", "unshare", "mmdebstrap"], prepare=need_control_groups)

@@ -153,11 +153,33 @@ def a_check_may_write_beside_the_files(site):
 
 
 def a_file_that_the_check_keeps_rewriting_is_held(site):
-    options = "--check 'test ! -e $ROOT/writes || date +%N >/etc/app/stamp' --reload /bin/true"
-    with site.syncing(1, APP, options) as (a,):
-        a.settle().sh("touch $ROOT/writes; echo new >app/main")
-        a.wait_cause("/etc/app/stamp", "generated")
-        until(lambda: site[1].etcfs("get", "/app/main") == "new\n", ARRIVAL_SECONDS, "the edit is sent")
+    for name, reload in ("stamp", "--reload /bin/true"), ("stamp", ""), ("stamp.$$", ""):
+        options = f"--check 'test ! -e $ROOT/writes || date +%N >/etc/app/{name}' {reload}"
+        with site.syncing(1, APP, options) as (a,):
+            a.settle().sh("touch $ROOT/writes; echo new >app/main")
+            until(lambda a=a: set(a.causes().values()) - {""} == {"generated"}, ARRIVAL_SECONDS,
+                  f"only {name} is left, and it is held")
+            expect(site[1].etcfs("get", "/app/main") == "new\n", "the edit is sent")
+
+
+def a_failing_check_that_writes_below_the_path_waits_for_its_retry(site):
+    check = "--check '! grep bad /etc/app/main || ! date +%s | tee -a $ROOT/checks >/etc/app/stamp'"
+    with site.syncing(1, APP, f"{check} {RELOAD}") as (a,):
+        a.settle().sh("touch $ROOT/checks; echo bad >app/main")
+        until(lambda: (times := a.sh("cat $ROOT/checks").split()) and int(a.sh("date +%s")) - int(times[-1]) >= 3,
+              ARRIVAL_SECONDS, "the checks pause")
+        a.sh("echo new >app/main")
+        until(lambda: site[1].etcfs("get", "/app/main") == "new\n", ARRIVAL_SECONDS, "the fix is sent")
+
+
+def the_output_of_a_check_is_shown_only_with_its_own_hold(site):
+    with site.machines(1) as (a,):
+        a.sh(f"{APP}; etcfs sync add /etc/app --check '! grep bad /etc/app/main'; printf 'bad\\r\\n' >app/main")
+        a.serve().wait_cause("/etc/app/main", "edit-fails-check")
+        expect("  | bad\n" in (said := a.sync("", status=1)), f"without the carriage return: {said}")
+        a.sh("chown 54321 app/other; echo good >app/main")
+        until(lambda: list(a.holds()) == ["/etc/app/other"], ARRIVAL_SECONDS, "only the other file is held")
+        expect("bad" not in (said := a.sync("", status=1)), said)
 
 
 def edit_apply_and_together_check_on_the_mount_and_in_etc(site):

@@ -143,6 +143,16 @@ def files_that_change_during_each_check_are_never_reloaded(site):
             a.sh("rm $ROOT/writes; echo other >app/conf; etcfs rollout --wait /app")
 
 
+def a_check_that_leaves_a_new_file_each_time_does_not_loop(site):
+    with _machine(site) as a:
+        a.sh("etcfs service add app --check 'test ! -e $ROOT/writes || { rm -f /etc/app/log.*; date >/etc/app/log.$$; }'")
+        with _watching(site, a):
+            a.sh("touch $ROOT/writes app/conf")
+            until(lambda: re.search(r"watcher for 'app.service': /app/log.* keeps creating",
+                                    site[1].etcfs("rollout", "/app", status=None)), ARRIVAL_SECONDS, "the runs end")
+            a.sh("rm $ROOT/writes; echo other >app/conf; etcfs rollout --wait /app")
+
+
 def after_a_second_typo_both_edits_are_listed(site):
     with _machine(site) as a:
         a.sh("etcfs service add app --check '! grep typo /etc/app/conf'")

@@ -343,6 +343,8 @@ def pull_warns_about_an_unreleased_change(site):
         a.settle().sh("etcfs rollout plan /app --stages ask,all --bake 0; echo edit >app/main")
         _wait_plan(site, "/app", "approval")
         expect("warning" not in a.sync("pull /etc/app"), "there is nothing to install")
+        a.kill()
+        expect("warning" not in a.sh("echo draft >app/main; etcfs sync pull /etc/app/main"), "it only drops an edit")
         save(site[1] / "app/main", "new\n")
         expect("has not released" in a.sync("pull /etc/app", status=1), "it warns, and a script must confirm")
         a.sync("pull --yes /etc/app")

@@ -159,7 +159,7 @@ def a_watcher_reports_its_command(site):
             for key in ("/app/main", "/shared/cert"):
                 site[1].etcfs("put", key, f"bad {key}")
                 said = _rollout(site[1], f"{WAIT} {key}", 1)
-                expect("n2: watch --exec '! grep" in said and "status 1" in said and f"| bad {key}\n" in said, said)
+                expect("n2: the watcher for '! grep" in said and "status 1" in said and f"| bad {key}\n" in said, said)
                 expect(f"bad {key}\n" in (site[2].folder / "watcher").read_text(), "its own log has the output, too")
                 site[1].etcfs("put", key, "good")
                 _rollout(site[1], f"{WAIT} {key}")

@@ -53,6 +53,20 @@ def a_unit_that_crashes_after_its_reload_is_a_failure(site):
         expect("journalctl -u app" in said, said)
 
 
+def a_failed_reload_does_not_repeat_the_jobs_of_the_others(site):
+    """But once it succeeds, the later ones may have new input."""
+    with site.machines(1) as (a,):
+        _install_systemctl(a)
+        a.sh("echo 1 >app; etcfs sync add /etc/app --reload 'systemctl restart early' "
+             "--reload 'echo command >>$ROOT/calls; test -e $ROOT/works' --reload late", status=1)
+        a.serve()
+        until(lambda: a.sh("cat $ROOT/calls").count("command") >= 2, ARRIVAL_SECONDS, "it is repeated")
+        a.sh("touch $ROOT/works")
+        until(lambda: "done" in a.sh("etcfs rollout /app", status=None), ARRIVAL_SECONDS, "it succeeds")
+        calls = a.sh("grep restart $ROOT/calls").split()
+        expect(calls == ["restart", "try-reload-or-restart", "try-reload-or-restart"], calls)
+
+
 def a_unit_that_fails_later_is_not_done(site):
     with site.machines(1) as (a,):
         _install_systemctl(a)

@@ -468,7 +468,7 @@ def only_sound_plans_of_root_count(cluster):
         expect("other than root" in _rollout(cluster, "plan /app --stages all", status=1), "nor can it get a new plan")
         os.chown(plan.parent, 0, 0)
         machine.sync("add --yes /etc/app --staged=false")
-        until(lambda: "do not protect n1: it has opted out" in _rollout(cluster, "plan /app --stages all"),
+        until(lambda: "do not protect n1: it does not sync" in _rollout(cluster, "plan /app --stages all"),
               ARRIVAL_SECONDS, "the plan names the machine")
         _rollout(cluster, "plan /app --stages ask,all")
         save(cluster[1] / "app/main", "unapproved")

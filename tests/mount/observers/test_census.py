@@ -83,7 +83,7 @@ def a_reload_fails(site):
         until(lambda: "web/o3 watch" in rollout(site[1], "--observers /app", None), FINDING_SECONDS, "it is known")
         save(site[1] / "app/main", "broken secret\n")
         said = rollout(site[4], f"{WAIT} /app", 1)
-        expect("web b 1 0 0 0 1 Observers:" in said and "etcfs: web/o3: watch --exec" in said, said)
+        expect("web b 1 0 0 0 1 Observers:" in said and "etcfs: web/o3: the watcher" in said, said)
         expect("| broken secret" in said, said)
         said = rollout(site[5], f"{WAIT} /app", 1)
         expect("web b 1 0 0 0 1" in said and "secret" not in said, f"a reader gets no output: {said}")
