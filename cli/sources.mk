@@ -191,3 +191,4 @@ fishcompletiondir = $(datadir)/fish/vendor_completions.d
 dist_bashcompletion_DATA = cli/completion/etcfs cli/completion/etcfsd
 dist_zshcompletion_DATA = cli/completion/_etcfs
 dist_fishcompletion_DATA = cli/completion/etcfs.fish cli/completion/etcfsd.fish
+cli/sync/list.$(OBJEXT): sync/cluster/lists.pb-c.h

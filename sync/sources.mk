@@ -3,6 +3,7 @@ noinst_LIBRARIES += libsync.a
 libsync_a_SOURCES = \
 	sync/cluster/cluster.c sync/cluster/cluster.h \
 	sync/cluster/cluster_list.c \
+	sync/cluster/lists.c sync/cluster/lists.h \
 	sync/cluster/templates.c sync/cluster/templates.h \
 	sync/machine/boot.c sync/machine/boot.h \
 	sync/machine/conffiles.c sync/machine/conffiles.h \
@@ -91,7 +92,8 @@ libsync_a_SOURCES = \
 	sync/state/changes.c sync/state/changes.h \
 	sync/state/lost.c sync/state/lost.h \
 	sync/state/state_file.c sync/state/state_file.h
-SYNC_PROTOS = sync/policy/account.proto \
+SYNC_PROTOS = sync/cluster/lists.proto \
+	sync/policy/account.proto \
 	sync/service/service.proto \
 	sync/source/own_names.proto \
 	sync/state/state.proto

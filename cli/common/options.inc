@@ -121,6 +121,8 @@ OPTION(OPT_ONCE, .name = "--once", .argument = "TIME", .type = ARG_TEXT, FIELD(o
        .help = "skip the command if any node started it within this time: 30m")
 OPTION(OPT_FROM, .name = "--from", .argument = "FILE", .type = ARG_LOCAL_FILE, FIELD(from),
        .help = "restore from this backup instead of the history")
+OPTION(OPT_EXPORT_FROM, .name = "--from", .argument = "NAME", .type = ARG_TEXT, FIELD(from),
+       .help = "print the list that the cluster has stored for this member")
 OPTION(OPT_RESTORE_TO, .name = "--to", .argument = "PATH", .type = ARG_PATH_TO_CHANGE, FIELD(to),
        .help = "with --from: restore to this path instead")
 OPTION(OPT_RESTORE_LOCAL, .name = "--local", FIELD(local),

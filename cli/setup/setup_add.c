@@ -236,11 +236,23 @@ static bool add_finds_old_certificate(const struct setup *setup, const char *nam
 	return false;
 }
 
-static void add_offer_revocation(const struct setup *setup, const struct setup_node *own)
+static void add_offer_sync_list(const struct setup *setup, const char *name)
+{
+	if (setup->invocation->sync_list == NULL)
+		setup_print(setup,
+		            "\nIf %s used etcfs sync, the cluster has its list. On the new machine, read it, and then "
+		            "import it:\n"
+		            "  etcfs sync export --from %s > sync.list\n"
+		            "  etcfs sync import sync.list\n",
+		            name, name);
+}
+
+static void add_tell_replacement(const struct setup *setup, const struct setup_node *own)
 {
 	const Etcfs__Control__Member *lost =
 	    members_find_replaced(add_ask_members(setup, own), setup->invocation->replace);
 	const char *name = lost != NULL ? lost->name : setup->invocation->replace;
+	add_offer_sync_list(setup, name);
 	bool keeps_name = strcmp(name, setup->members[0].name) == 0;
 	if (!add_finds_old_certificate(setup, name, keeps_name))
 		return;
@@ -311,6 +323,6 @@ enum err setup_add(struct setup *setup)
 	}
 	TRY(add_others(setup, &own, &member));
 	if (setup->invocation->replace != NULL && !setup->invocation->dry_run && !setup->members[0].has_joined)
-		add_offer_revocation(setup, &own);
+		add_tell_replacement(setup, &own);
 	return ERR_OK;
 }

@@ -692,18 +692,22 @@ static const char *synced_export_value(const char *name, const char *value, stru
 	return arena_format(arena, "%s = %c%s%c\n", name, quote, value, quote);
 }
 
+const char *synced_export_entry(const struct synced *synced, struct arena *arena)
+{
+	const struct synced_options options = synced_options(synced, arena);
+	const char *entry = synced_export_value("path", synced->path, arena);
+	for (const struct synced_option *option = options.all; option < options.all + options.count; option++)
+		if (synced_flag(synced, *option, arena) != NULL)
+			entry = arena_format(arena, "%s%s", entry,
+			                     synced_export_value(option->name, option->value ?: "true", arena));
+	return entry;
+}
+
 const char *synced_export(const struct synced_list *list, struct arena *arena)
 {
 	const char *text = "# Paths to sync. To use this list, run: etcfs sync import FILE\n";
-	for (const struct synced *synced = list->all; synced < list->all + list->count; synced++) {
-		const struct synced_options options = synced_options(synced, arena);
-		const char *entry = arena_format(arena, "\n%s", synced_export_value("path", synced->path, arena));
-		for (const struct synced_option *option = options.all; option < options.all + options.count; option++)
-			if (synced_flag(synced, *option, arena) != NULL)
-				entry = arena_format(arena, "%s%s", entry,
-				                     synced_export_value(option->name, option->value ?: "true", arena));
-		text = arena_format(arena, "%s%s", text, entry);
-	}
+	for (const struct synced *synced = list->all; synced < list->all + list->count; synced++)
+		text = arena_format(arena, "%s\n%s", text, synced_export_entry(synced, arena));
 	return text;
 }
 

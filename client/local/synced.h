@@ -67,6 +67,7 @@ enum err synced_write(const struct synced *synced, struct problem *ret_problem) 
 
 /* The text of etcfs sync export: the list's entries one after the other, with only the options of etcfs sync add. */
 const char *synced_export(const struct synced_list *list, struct arena *arena);
+const char *synced_export_entry(const struct synced *synced, struct arena *arena);
 /* Parses such a text, and checks all that does not depend on the machine. */
 enum err synced_parse_export(struct bytes text, struct arena *arena, struct synced_list *ret_list,
                              struct problem *ret_problem) MUST_USE;

@@ -19,6 +19,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/proto.h"
+#include "sync/cluster/lists.h"
 #include "sync/round/report.h"
 #include "sync/service/child.h"
 #include "sync/service/service.pb-c.h"
@@ -32,6 +33,7 @@ enum {
 	SERVE_QUIET_MS = 100, /* an editor may be saving a file of the list */
 	SERVE_AGAIN_MS = 1000,
 	SERVE_REPORT_MS = 10 * 1000,
+	SERVE_STORE_AGAIN_MS = 60 * 1000,
 	SERVE_WORKING_MAX = 8,
 	SERVE_ANSWERS_MAX = 1000, /* of the watch, before the workers are told */
 	SERVE_LIST_EVENTS = IN_MODIFY | IN_ATTRIB | IN_MOVE | IN_CREATE | IN_DELETE | IN_DELETE_SELF | IN_MOVE_SELF,
@@ -45,6 +47,7 @@ struct serve {
 	size_t next; /* the place whose turn comes first */
 	int inotify;
 	uint64_t list_due_ms, report_due_ms;
+	uint64_t store_due_ms; /* for the copy of the list in the cluster */
 	struct report report;
 	bool is_current; /* at the last report, the node answered and had a quorum */
 
@@ -140,6 +143,7 @@ static void serve_end_watch(struct serve *serve)
 		serve_note_all(serve);
 	serve->watch_due_ms = clock_steady_ms() + (serve->watch_state == WATCH_BEGUN ? SERVE_QUIET_MS : SERVE_AGAIN_MS);
 	serve->watch_state = WATCH_CLOSED;
+	serve->store_due_ms = 0;
 }
 
 /* The first answer says that the node has a quorum, and that no later change is missed. */
@@ -321,6 +325,23 @@ static enum err serve_read_list(struct serve *serve, struct problem *problem)
 	return ERR_OK;
 }
 
+/* A new list ends the watch, and so does a restore of the cluster, so this is needed only once for each watch. */
+static void serve_store_list(struct serve *serve)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct cluster cluster;
+	struct problem problem;
+	enum err err = cluster_open(serve->invocation, &arena, &cluster, &problem);
+	if (err == ERR_OK) {
+		err = lists_store(&cluster, &serve->list, &problem);
+		cluster_close(&cluster);
+	}
+	if (err != ERR_OK && !cluster_error_passes(err) && serve->store_due_ms == 0)
+		log_warn("sync_list_not_stored", "reason=\"%s\" effect=\"backups lack this machine's sync list\"",
+		         problem.text);
+	serve->store_due_ms = err == ERR_OK ? UINT64_MAX : clock_steady_ms() + SERVE_STORE_AGAIN_MS;
+}
+
 /* An event of the directory itself is from serve_wake(). */
 static void serve_read_events(struct serve *serve)
 {
@@ -405,6 +426,8 @@ static enum err serve_step(struct serve *serve, struct problem *problem)
 		TRY(serve_read_list(serve, problem));
 	if (serve->watch_state == WATCH_CLOSED && clock_steady_ms() >= serve->watch_due_ms)
 		serve_begin_watch(serve);
+	if (serve->watch_state == WATCH_BEGUN && clock_steady_ms() >= serve->store_due_ms)
+		serve_store_list(serve);
 	serve_notify(serve);
 	if (serve->list_due_ms <= clock_steady_ms() + SERVE_QUIET_MS)
 		serve->report_due_ms = MAX(serve->report_due_ms, serve->list_due_ms);

@@ -81,7 +81,7 @@ def a_lost_directory_comes_back(site):
 @after(a_cluster_has_worked_for_two_hours)
 def a_lost_machine_is_replaced(site):
     site[3].replace()
-    follow(site, PAGE, "Replacing a disk or a machine", "etcfs sync export")
+    follow(site, PAGE, "Replacing a disk or a machine", "etcfs setup --replace")
     expect_members(site, 1, 2, 3)
 
 
@@ -94,7 +94,7 @@ def a_lost_disk_is_replaced(site):
     said = site[3].log_tail()
     expect("replace this member" in said, f"the log says what to do:\n{said}")
     follow(site, PAGE, "Replacing a disk or a machine", last="rm")
-    follow(site, PAGE, "Replacing a disk or a machine", "etcfs sync export")
+    follow(site, PAGE, "Replacing a disk or a machine", "etcfs setup --replace")
     expect_members(site, 1, 2, 3)
 
 

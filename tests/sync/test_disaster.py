@@ -7,10 +7,10 @@ import shutil
 import sys
 
 from lib.faults import wait_finding
-from lib.harness import expect, until
+from lib.harness import expect, sh, until
 from lib.observers import revision_of
 from lib.runner import cases_in, run
-from lib.synced import ARRIVAL_SECONDS
+from lib.synced import ARRIVAL_SECONDS, Machine
 from sync.disasters import KEYS, RESTORED, USERS, add_machines, fleet, restore, wait_previews
 
 
@@ -121,5 +121,47 @@ def a_revocation_that_is_pushed_after_a_restore_holds_against_an_old_image(_):
         expect("bert:member:sudo" not in member.etcfs("ls", "/etcfs-users"), "the membership does not return")
 
 
+def a_sync_list_is_private_and_outlasts_its_machine_and_the_cluster(_):
+    def serve(machine):
+        machine.serve().settle().kill()
+        return node.status()["revision"]
+
+    with fleet(1) as cluster:
+        node, copy, backup = cluster[1], cluster.folder / "copy", cluster.folder / "backup"
+        node.options["copy_to"] = copy
+        cluster.start()
+        cluster.folder.chmod(0o755)
+        cluster.add_profile("all", "/")
+        observer = cluster.add_observer("all")
+        old, new = cluster.machines = [Machine(cluster.folder / f"m{number}", node, number) for number in (1, 2)]
+        old.sh("mkdir app other; etcfs sync add /etc/app --check ': secret'; etcfs sync add /etc/other")
+        expect(serve(old) == serve(old), "an unchanged list makes no revision")
+        wanted, export = old.sync("export"), ("sync", "export", "--from", node.name)
+        expect(node.etcfs(*export) == wanted, "the cluster has the list")
+        expect(f"those of {node.name}" in node.etcfs("sync", "export", "--from", "n9", status=1), "it names the lists")
+
+        node.etcfs("put", "/last", "visible")
+        cluster.settle()
+        until(lambda: sh(f"grep -rs visible {copy}", status=None), ARRIVAL_SECONDS, "the copy is current")
+        as_user = f"setpriv --reuid 5 --regid 60 --clear-groups etcdctl --endpoints {node.client_url}"
+        for command in (f"{as_user} get --prefix ''", f"timeout 1 {as_user} watch --rev 1 --prefix ''",
+                        f"grep -ras secret {copy} {node.mount}/.etcfs/keys {observer.data}"):
+            expect("secret" not in (said := sh(command, status=None)), said)
+        expect("secret" in sh(f"etcdctl --endpoints {node.client_url} get --prefix '' | tr -d '\\0'"), "root can read it")
+        expect("etcfs.sync" not in node.etcfs("log", "--json"), "the log does not show it")
+
+        node.etcfs("backup", backup)
+        restore(cluster, backup)
+        new.serve()
+        until((new.root / "run/etcfs-sync.status").exists, ARRIVAL_SECONDS, "it has made its first report")
+        expect(node.etcfs(*export) == wanted, "the replacement's empty list leaves the record alone")
+        new.sh("etcfs sync add /etc/app")
+        until(lambda: "# check = : secret\n" in node.etcfs(*export), ARRIVAL_SECONDS, "the old entry becomes a comment")
+        new.sh(f"etcfs sync import - <<'END'\n{wanted}END")
+        until(lambda: node.etcfs(*export) == wanted, ARRIVAL_SECONDS, "the imported entries replace the comments")
+        new.sync("remove /etc/other")
+        until(lambda: "other" not in node.etcfs(*export), ARRIVAL_SECONDS, "a removed path is forgotten")
+
+
 if __name__ == "__main__":
-    run(contextlib.nullcontext(), *cases_in(sys.modules[__name__]), needs=["useradd"])
+    run(contextlib.nullcontext(), *cases_in(sys.modules[__name__]), needs=["useradd", "etcdctl", "setpriv"])

@@ -101,7 +101,8 @@ def a_setup_file_carries_a_list(site):
         expect(not (a.root / "run/n1").exists(), "a bad list changes nothing")
         a.sh(f"etcfs {begin}")
         for name, words in (("n2", "--replace n2 n2=192.0.2.2"), ("web", "--observer web --observe 192.0.2.1")):
-            a.sh(f"etcfs setup --root /run/n1 {words}")
+            said = a.sh(f"etcfs setup --root /run/n1 {words}")
+            expect(("sync export --from n2" in said) == (name == "n2"), f"a replacement is told of its list: {said}")
             expect("sync" not in a.text(f"etcfs-{name}.setup"), "without a list, the file has the old format")
             write = f"setup --root /run/n1 {words} --sync-list list"
             use = f"setup --root /run/{name} etcfs-{name}.setup"
