@@ -51,38 +51,56 @@ static void generated_note_change(struct name *name, const struct reload_run *la
 		generated_count(name, last);
 }
 
-/* If each run leaves a file of a new name, the earlier ones are never rewritten, so they would pass the experiment. But
- * publishing them causes further runs, here or on other machines. So they are held together with the latest one. */
-static void generated_hold_series(struct names *names, const struct reload_run *last)
+static bool generated_is_new_suspect(const struct name *name)
 {
-	bool has_latest = false;
-	FOR_EACH_NAME(name, names)
-		has_latest |= name->saved.mark == CAUSE_GENERATED && name->facts.has_changed[SIDE_LOCAL] &&
-		              name->facts.before.mode == 0;
-	FOR_EACH_NAME(name, names)
-		if (has_latest && generated_is_suspect(name) && name->base.mode == 0 &&
-		    name->saved.mark == CAUSE_NONE && name->facts.ctime_ns < last->ended_ns)
+	return generated_is_suspect(name) && name->base.mode == 0 && name->saved.mark == CAUSE_NONE &&
+	       name_exists(name, SIDE_LOCAL);
+}
+
+static bool generated_may_judge(const struct name *name)
+{
+	return !name->facts.is_busy && name->facts.access == ACCESS_NONE && !name_is_directory(name);
+}
+
+/* Clears the files that the last run has left alone.
+ *
+ * If each run leaves a file of a new name, the earlier ones are never rewritten. But publishing them would cause further
+ * runs, here or on other machines. So they wait for the latest one, and are held if that one is. */
+static void generated_note_unchanged(struct names *names, const struct reload_run *last, int64_t now_ns)
+{
+	bool is_over = now_ns > last->ended_ns + GENERATED_AFTER_NS || now_ns < last->began_ns;
+	bool latest_waits = false, latest_is_held = false;
+	FOR_EACH_NAME(name, names) {
+		latest_waits |=
+		    generated_is_new_suspect(name) && (name->facts.has_changed[SIDE_LOCAL] || !name->saved.is_reloaded);
+		latest_is_held |= name->saved.mark == CAUSE_GENERATED && name->facts.has_changed[SIDE_LOCAL] &&
+		                  name->facts.before.mode == 0;
+	}
+	FOR_EACH_NAME(name, names) {
+		if (!generated_may_judge(name) || name->facts.has_changed[SIDE_LOCAL] ||
+		    name->saved.mark == CAUSE_GENERATED)
+			continue;
+		if (latest_is_held && generated_is_new_suspect(name))
 			name->saved.mark = CAUSE_GENERATED;
+		else if (is_over && (name->saved.is_reloaded || name_is_base(name, SIDE_LOCAL)) &&
+		         !(latest_waits && generated_is_new_suspect(name)))
+			name->saved.rewrites = 0;
+	}
 }
 
 void generated_note(struct names *names, const struct reload_run *last, int64_t now_ns)
 {
-	bool is_over = now_ns > last->ended_ns + GENERATED_AFTER_NS || now_ns < last->began_ns;
 	uint8_t highest = 0;
 	for (size_t at = 0; at < names->count; at++)
 		highest = names->all[at]->saved.rewrites > highest ? names->all[at]->saved.rewrites : highest;
 	FOR_EACH_NAME(name, names) {
-		if (name->facts.is_busy || name->facts.access != ACCESS_NONE || name_is_directory(name))
+		if (!generated_may_judge(name) || !name->facts.has_changed[SIDE_LOCAL])
 			continue;
-		if (name->facts.has_changed[SIDE_LOCAL])
-			generated_note_change(name, last, highest);
-		else if (is_over && name->saved.mark != CAUSE_GENERATED &&
-		         (name->saved.is_reloaded || name_is_base(name, SIDE_LOCAL)))
-			name->saved.rewrites = 0;
-		if (last->may_be_outdated && name->facts.has_changed[SIDE_LOCAL] && name_exists(name, SIDE_LOCAL))
+		generated_note_change(name, last, highest);
+		if (last->may_be_outdated && name_exists(name, SIDE_LOCAL))
 			name->saved.rewrites = MAX(name->saved.rewrites, GENERATED_SUSPECT);
 	}
-	generated_hold_series(names, last);
+	generated_note_unchanged(names, last, now_ns);
 }
 
 static bool generated_is_recent(const struct name *name, int64_t now_ns)
