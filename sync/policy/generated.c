@@ -64,8 +64,8 @@ static bool generated_may_judge(const struct name *name)
 
 /* Clears the files that the last run has left alone.
  *
- * If each run leaves a file of a new name, the earlier ones are never rewritten. But publishing them would cause further
- * runs, here or on other machines. So they wait for the latest one, and are held if that one is. */
+ * If each run leaves a file of a new name, the earlier ones are never rewritten. But publishing them would cause
+ * further runs, here or on other machines. So they wait for the latest one, and are held if that one is. */
 static void generated_note_unchanged(struct names *names, const struct reload_run *last, int64_t now_ns)
 {
 	bool is_over = now_ns > last->ended_ns + GENERATED_AFTER_NS || now_ns < last->began_ns;

@@ -147,7 +147,7 @@ def a_sync_list_is_private_and_outlasts_its_machine_and_the_cluster(_):
         for command in (f"{as_user} get --prefix ''", f"timeout 1 {as_user} watch --rev 1 --prefix ''",
                         f"grep -ras secret {copy} {node.mount}/.etcfs/keys {observer.data}"):
             expect("secret" not in (said := sh(command, status=None)), said)
-        expect("secret" in sh(f"etcdctl --endpoints {node.client_url} get --prefix '' | tr -d '\\0'"), "root can read it")
+        expect("secret" in sh(f"etcdctl --endpoints {node.client_url} get --prefix ''"), "root can read it")
         expect("etcfs.sync" not in node.etcfs("log", "--json"), "the log does not show it")
 
         node.etcfs("backup", backup)

@@ -145,7 +145,7 @@ def files_that_change_during_each_check_are_never_reloaded(site):
 
 def a_check_that_leaves_a_new_file_each_time_does_not_loop(site):
     with _machine(site) as a:
-        a.sh("etcfs service add app --check 'test ! -e $ROOT/writes || { rm -f /etc/app/log.*; date >/etc/app/log.$$; }'")
+        a.sh("etcfs service add app --check 'test ! -e $ROOT/writes || { cd /etc/app; rm -f log.*; date >log.$$; }'")
         with _watching(site, a):
             a.sh("touch $ROOT/writes app/conf")
             until(lambda: re.search(r"watcher for 'app.service': /app/log.* keeps creating",
