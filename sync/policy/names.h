@@ -66,6 +66,7 @@ struct saved {
 	bool is_reloaded;    /* a reload has seen the local version, which is not published yet */
 	bool is_unsynced;    /* it differed at the first listing of the cluster, and has been pending ever since */
 	bool is_default;     /* it is unsynced on a joining machine, so the cluster's version replaces it */
+	bool was_missing;    /* it was created after the first sync, so deleting it returns to an earlier state */
 	bool is_accepted;    /* by etcfs sync accept, so the local file is kept when it is replaced */
 	bool is_copy;        /* it was held as a copy of a template's output, and has differed ever since */
 	enum templating templating;    /* when the cluster last had the file */

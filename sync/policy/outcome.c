@@ -30,6 +30,7 @@ void outcome_done(struct name *name, enum side from)
 		earlier_add(name, &name->at[target], from);
 	if (!name_is_base(name, from))
 		earlier_add(name, &name->base, from);
+	name->saved.was_missing |= name->base.mode == 0 && !name->saved.is_unsynced;
 	name->base = name->at[target] = name->at[from];
 	name->saved.stamps[target] = 0;
 	name->saved.mark = CAUSE_NONE;

@@ -52,6 +52,15 @@ bool trial_shows_cluster(const struct trial *trial, const struct name *name)
 	return trial->hides_local && trial_is_unpublished(name);
 }
 
+/* Runs the checks on the files that the trial's steps would change. */
+static enum err trial_run_without(const struct checker *checker, const struct trial *trial,
+                                  struct shell_result *ret_result, struct problem *problem)
+{
+	struct trial none = *trial;
+	none.part = TRIAL_NONE;
+	return checker->run(checker->argument, &none, ret_result, problem);
+}
+
 /* ---- sudoers files that depend on each other ---- */
 
 /* A side that has no regular file is empty. False: so is one that has changed since it was listed. */
@@ -145,13 +154,13 @@ static char *trial_without_numbers(const char *output, struct arena *arena)
 	return text;
 }
 
-/* Each line of the old output accounts for only one line of the new one. */
+/* A timeout is a failure like any other. Each line of the old output accounts for only one line of the new one. */
 static bool trial_is_no_worse(const struct shell_result *with, const struct shell_result *without)
 {
 	AUTO_ARENA struct arena arena = {0};
 	if (with->failure == NULL)
 		return true;
-	if (without->failure == NULL || with->timed_out || strstr(without->failure, with->failure) == NULL)
+	if (without->failure == NULL || strstr(without->failure, with->failure) == NULL)
 		return false;
 	const char *known = trial_without_numbers(without->output, &arena);
 	char *rest = trial_without_numbers(with->output, &arena);
@@ -176,23 +185,24 @@ static bool trial_revokes(const struct policy *policy, const struct trial *trial
 	return false;
 }
 
-/* Narrows the trial to one change that passes, or to TRIAL_NONE. The next round tries the others again. */
-static enum err trial_narrow(const struct policy *policy, const struct checker *checker, struct trial *trial,
-                             struct problem *problem)
+/* Narrows the trial to one change that passes, or to TRIAL_NONE. The next round tries the others again. If the check
+ * has timed out, each further run may block the path for a minute, so only revocations are tried. */
+static enum err trial_narrow(const struct policy *policy, const struct checker *checker,
+                             const struct shell_result *of_all, struct trial *trial, struct problem *problem)
 {
 	const struct names *names = policy->names;
 	struct shell_result without;
-	trial->part = TRIAL_NONE;
+	bool has_baseline = false;
 	trial->change = trial_find_change(names, trial->step, UINT64_MAX);
-	if (trial->change == NULL)
-		return ERR_OK;
-	TRY(checker->run(checker->argument, trial, &without, problem));
 	for (size_t tried = 0; tried < TRIAL_CHANGES_MAX && trial->change != NULL; tried++) {
 		for (trial->part = TRIAL_ACCESS; trial->part <= TRIAL_REVOCATIONS; trial->part++) {
 			struct shell_result with;
 			trial_leave_out_dependents(policy, trial);
-			if (!trial_has_any(trial, names, false))
+			if (!trial_has_any(trial, names, false) || (of_all->timed_out && !trial_revokes(policy, trial)))
 				break;
+			if (!has_baseline)
+				TRY(trial_run_without(checker, trial, &without, problem));
+			has_baseline = true;
 			TRY(checker->run(checker->argument, trial, &with, problem));
 			if (with.failure == NULL ||
 			    (trial_is_no_worse(&with, &without) && trial_revokes(policy, trial)))
@@ -222,7 +232,7 @@ struct search {
 static struct shell_result search_run(struct search *search)
 {
 	struct shell_result result = {0};
-	if (search->err == ERR_OK && !search->has_timed_out)
+	if (search->err == ERR_OK)
 		search->err = search->checker->run(search->checker->argument, &search->trial, &result, search->problem);
 	search->has_timed_out |= result.timed_out;
 	return result;
@@ -238,7 +248,7 @@ static bool search_passes(void *argument, struct bytes content)
 	search->name->decision.partial.content = content;
 	const struct shell_result with = search_run(search);
 	search->name->decision.partial.version.mode = 0;
-	return search->err == ERR_OK && !search->has_timed_out && trial_is_no_worse(&with, &search->without);
+	return search->err == ERR_OK && trial_is_no_worse(&with, &search->without);
 }
 
 static bool trial_was_searched(const struct name *name)
@@ -308,17 +318,29 @@ static void trial_hold_others(const struct policy *policy, const struct trial *t
 	tree_fit(policy->names);
 }
 
-/* Files that already fail must not block the way back to an earlier state. Access files have their own rules. */
-static enum err trial_excuses_restore(const struct policy *policy, const struct checker *checker,
-                                      const struct shell_result *with, bool *ret_excuses, struct problem *problem)
+/* Whether the step is anything but the return to a version that this machine has had, or to a time without the file. */
+static bool trial_brings_news(const struct name *name)
 {
+	if (!name_is_to_apply(name))
+		return false;
+	return name_exists(name, SIDE_CLUSTER) ? !earlier_has(name, &name->at[SIDE_CLUSTER]) : !name->saved.was_missing;
+}
+
+/* Files that already fail must not block the way back to an earlier state, by an undo or a restore. The cluster's
+ * history may also contain versions that never passed a check, so only those count that this machine has had. An error
+ * in an access file can lock everybody out, so with those files the check must also report nothing new. */
+static enum err trial_excuses_return(const struct policy *policy, const struct checker *checker,
+                                     const struct trial *trial, const struct shell_result *with, bool *ret_excuses,
+                                     struct problem *problem)
+{
+	bool has_access = names_have(policy->names, name_controls_access);
+	bool is_local_restore = policy->choice != NULL && policy->choice->goes_back;
 	struct shell_result without;
 	*ret_excuses = false;
-	if (policy->choice == NULL || !policy->choice->goes_back || with->timed_out ||
-	    names_have(policy->names, name_controls_access))
+	if (is_local_restore ? has_access : trial->step != STEP_APPLY || names_have(policy->names, trial_brings_news))
 		return ERR_OK;
-	TRY(checker->run(checker->argument, &(struct trial){.part = TRIAL_NONE}, &without, problem));
-	*ret_excuses = without.failure != NULL;
+	TRY(trial_run_without(checker, is_local_restore ? &(struct trial){0} : trial, &without, problem));
+	*ret_excuses = without.failure != NULL && (!has_access || trial_is_no_worse(with, &without));
 	return ERR_OK;
 }
 
@@ -330,8 +352,8 @@ static enum err trial_excuses_restore(const struct policy *policy, const struct 
  *  - An incoming change is checked on top of the local files. Unpublished edits are left out only if the local files
  *    are already failing, because files that pass must not be broken by a change that only passes without them.
  *    On a path with a test, the change is then held until they are fixed.
- *  - A check that already fails excuses only revocations and a restore. It may stop at its first error, so even the
- *    same output does not prove that a change is good. The checks run again before the reload.
+ *  - A check that already fails, or hangs, excuses only revocations and the way back. It may stop at its first
+ *    error, so even the same output does not prove that a change is good. The checks run again before the reload.
  *  - If an incoming access file fails, the lines that it removes are still removed where the checks allow it, because
  *    that may be a revocation. The rest of the file is held as partly applied.
  */
@@ -357,17 +379,15 @@ enum err trial_check(const struct policy *policy, enum step step, struct checker
 	if (result.failure == NULL)
 		return ERR_OK;
 	bool is_excused;
-	TRY(trial_excuses_restore(policy, checker, &result, &is_excused, ret_problem));
+	TRY(trial_excuses_return(policy, checker, &trial, &result, &is_excused, ret_problem));
 	if (is_excused)
 		return ERR_OK;
-	trial.part = TRIAL_NONE;
 	trial.sudoers = bytes_of_string(policy->ask->sudoers(policy->arena));
-	if (!result.timed_out)
-		TRY(trial_narrow(policy, checker, &trial, ret_problem));
+	TRY(trial_narrow(policy, checker, &result, &trial, ret_problem));
 	const struct cause partly = cause_with(policy->arena, CAUSE_PARTLY_APPLIED, result.failure);
 	FOR_EACH_NAME(name, policy->names) {
 		struct search search = {.checker = checker, .trial = trial, .name = name, .problem = ret_problem};
-		if (step == STEP_APPLY && !result.timed_out && trial_may_search(policy, &trial, name))
+		if (step == STEP_APPLY && trial_may_search(policy, &trial, name))
 			TRY(trial_search(policy, &search, partly));
 	}
 	trial_hold_others(policy, &trial, cause_with(policy->arena, code, result.failure), partly);

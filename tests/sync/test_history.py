@@ -44,6 +44,16 @@ def a_local_typo_blocks_an_edit_of_another_file_but_not_its_undo(site):
         expect("saved anyway" in said and load(site[1] / "app/main") == "good\n", said)
 
 
+def a_check_that_already_fails_lets_an_undo_through_sync(site):
+    with site.machines(1) as (a,):
+        add, main = "etcfs sync add /etc/app --check 'test ! -e $ROOT/outage'", a / "app/main"
+        a.sh(f"{APP}; {add}; cd {site[1] / 'app'}; etcfs together . sh -c 'echo newer >main; touch added'; {add}")
+        said = a.sh(f"touch $ROOT/outage; etcfs undo --yes /etc/app; {add}")
+        expect(load(main) == "good\n" and not (a / "app/added").exists(), said)
+        said = a.sh(f"etcfs del /app/other; {add}", status=None)
+        expect((a / "app/other").exists(), f"a deletion is not an undo: {said}")
+
+
 def restore_names_the_local_edits_that_it_does_not_undo(site):
     with site.machines(1) as (a,):
         a.sh(f"{APP}; {ADD}")

@@ -6,6 +6,7 @@ SYNC_UNIT_TESTS = \
 	tests/unit/sync/policy/test_partial \
 	tests/unit/sync/policy/test_policy \
 	tests/unit/sync/policy/test_runs \
+	tests/unit/sync/policy/test_trial \
 	tests/unit/sync/round/test_tests \
 	tests/unit/sync/source/test_hosts
 check_PROGRAMS += $(SYNC_UNIT_TESTS)
@@ -17,5 +18,6 @@ tests_unit_sync_policy_test_cause_LDADD = $(SYNC_LIBS) $(UNIT_LIBS)
 tests_unit_sync_policy_test_partial_LDADD = $(SYNC_LIBS) $(UNIT_LIBS)
 tests_unit_sync_policy_test_policy_LDADD = $(SYNC_LIBS) $(UNIT_LIBS)
 tests_unit_sync_policy_test_runs_LDADD = $(SYNC_LIBS) $(UNIT_LIBS)
+tests_unit_sync_policy_test_trial_LDADD = $(SYNC_LIBS) $(UNIT_LIBS)
 tests_unit_sync_round_test_tests_LDADD = $(SYNC_LIBS) $(UNIT_LIBS)
 tests_unit_sync_source_test_hosts_LDADD = $(SYNC_LIBS) $(UNIT_LIBS)
