@@ -321,7 +321,7 @@ static enum cli_exit add_one(struct session *session, struct synced *synced)
 	enum cli_exit status = add_look(session, synced);
 	if (status == EXIT_OK && synced_is_users(synced) && !session->invocation->yes)
 		show_steps(&session->round);
-	if (status == EXIT_OK)
+	if (status == EXIT_OK && !session->is_confirmed)
 		status = session_confirm_private(session);
 	if (status == EXIT_OK)
 		status = add_refuse_unanswered(session);
@@ -337,15 +337,16 @@ static enum cli_exit add_one(struct session *session, struct synced *synced)
 	return status == EXIT_OK ? session_change(session, synced, choice) : status;
 }
 
-/* If nobody can answer a question about one of several paths, the others must not be added either. */
+/* If one of several paths is refused, the others must not be added either. So this finds the refusals, and asks the
+ * questions that can end in one, before anything changes. */
 static enum cli_exit add_foresee(struct session *session, struct synced synced)
 {
+	TRY_EXIT(entry_check(session, &synced));
 	add_inherit(&synced, session->arena);
+	entry_pretend(session, &synced);
 	if (!entry_is_listed(&synced, session->arena))
 		synced.file = ADD_WITHOUT_STATE;
-	session_run(session, &synced, ROUND_DRY_RUN, NULL);
-	if (!round_has_cluster(&session->round))
-		return EXIT_OK;
+	TRY_EXIT(add_look(session, &synced));
 	TRY_EXIT(session_confirm_private(session));
 	return add_refuse_unanswered(session);
 }
@@ -399,8 +400,10 @@ static enum cli_exit command_sync_add(const struct invocation *invocation, struc
 		status = session_open(&session);
 	if (status == EXIT_OK)
 		status = add_check_overlaps(all, count);
-	for (size_t at = 0; at < count && count > 1 && question_has_nobody(invocation) && status == EXIT_OK; at++)
+	bool foresees = count > 1 && !invocation->dry_run;
+	for (size_t at = 0; at < count && foresees && status == EXIT_OK; at++)
 		status = add_foresee(&session, all[at]);
+	session.is_confirmed = foresees;
 	for (size_t at = 0; at < count && status == EXIT_OK; at++) {
 		status = invocation->dry_run ? add_rehearse(&session, all[at]) : add_one(&session, &all[at]);
 		if (status == EXIT_OK && !invocation->dry_run && add_is_complete(&session.summary))

@@ -113,7 +113,9 @@ enum cli_exit entry_check(const struct session *session, const struct synced *sy
 			    EXIT_FAILED, "%s is already synced and overlaps with %s; run 'etcfs sync remove %s' first",
 			    other->path, synced->path, other->path);
 		if (strcmp(other->file, synced->file) == 0)
-			return other->key[0] != '\0' ? entry_confirm_options(session, other, synced) : EXIT_OK;
+			return other->key[0] != '\0' && !session->is_confirmed
+			           ? entry_confirm_options(session, other, synced)
+			           : EXIT_OK;
 	}
 	if (session->list.count >= SYNCED_MAX)
 		return command_fail(

@@ -25,6 +25,7 @@ struct session {
 	bool has_missed_choice; /* a file of push or pull is still held, or waits */
 	bool has_changed;       /* the list, a file on either side, or the unit; with --dry-run, it would have */
 	bool is_adding;         /* as in struct round */
+	bool is_confirmed;      /* add has already asked whether its paths may publish private or excluded files */
 	bool has_sent_choice;   /* push has found a file to send */
 };
 

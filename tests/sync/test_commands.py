@@ -146,6 +146,14 @@ def several_patterns_in_one_are_refused_on_every_way_in(site):
         expect(not (site[1] / "app").exists() and not (a / "etcfs-sync/etc:app").exists(), "nothing was changed")
 
 
+def a_refusal_of_one_path_adds_none_of_the_others(site):
+    with site.machines(1) as (a,):
+        a.sh(f"{APP}; mkdir first; touch first/file; ln -s app link; etcfs sync add --yes /etc/app --except '*.key'")
+        for words in "/etc/app --except ''", "/etc/app/main --yes", "/etc/missing --yes", "/etc/link --yes":
+            said = a.sync(f"add /etc/first {words}", status=None)
+            expect(not (site[1] / "first").exists() and not (a / "etcfs-sync/etc:first").exists(), f"{words}: {said}")
+
+
 def a_setup_file_of_an_earlier_release_is_installed_with_a_warning(site):
     with site.machines(1) as (a,):
         a.sh("printf 'path = /etc/app\\nexcept = *.key\\n' >list; "
