@@ -45,6 +45,7 @@ libcli_a_SOURCES = \
 	cli/files/apply.c \
 	cli/files/edit.c \
 	cli/files/edit_preview.c cli/files/edit_preview.h \
+	cli/files/edit_renames.c cli/files/edit_renames.h \
 	cli/files/export.c \
 	cli/files/foreign.c cli/files/foreign.h \
 	cli/files/import.c \

@@ -114,6 +114,23 @@ enum err control_read_json(const ProtobufCMessageDescriptor *type, struct bytes 
 	return proto_json_read(type, text, arena, ret_message, &why) == ERR_OK ? ERR_OK : ERR_PROTOCOL;
 }
 
+Etcfs__Control__Shown *control_shown_path(struct bytes path, int64_t revision, struct arena *arena)
+{
+	path = scope_trim(path);
+	uint8_t *name = arena_take(arena, path.size + 1);
+	if (path.size != 0)
+		memcpy(name, path.data, path.size);
+	name[path.size] = '/';
+	ProtobufCBinaryData key = proto_data(path), directory = proto_data(bytes_of(name, path.size + 1));
+	const Etcfs__Control__Shown shown = {.base = PROTO_BASE(etcfs__control__shown),
+	                                     .revision = revision,
+	                                     .keys = &key,
+	                                     .n_keys = path.size != 0,
+	                                     .directories = &directory,
+	                                     .n_directories = path.size < LIMIT_KEY_BYTES};
+	return control_copy(&shown.base, arena);
+}
+
 void *control_copy(const ProtobufCMessage *message, struct arena *arena)
 {
 	AUTO_ARENA struct arena scratch = {0};

@@ -45,6 +45,9 @@ struct bytes control_pack(const ProtobufCMessage *message, struct arena *arena);
 /* A copy shares nothing with the original, and none of its strings is NULL. */
 void *control_copy(const ProtobufCMessage *message, struct arena *arena);
 
+/* The guard that nothing at or below the path has changed since the revision. It is in the arena. */
+Etcfs__Control__Shown *control_shown_path(struct bytes path, int64_t revision, struct arena *arena);
+
 /* Computes FileDetails.digest, in the arena. */
 struct bytes control_digest(struct bytes content, struct arena *arena);
 

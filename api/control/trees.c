@@ -165,14 +165,14 @@ static enum err planned_check_shown(struct tree_plan *tree, const Etcfs__Control
 {
 	if (shown == NULL)
 		return ERR_OK;
+	tree->overrides_saves = shown->overrides_saves;
 	TRY(tree_check_shown(tree, shown->revision));
 	for (size_t at = 0; at < shown->n_keys + shown->n_directories; at++) {
 		bool is_key = at < shown->n_keys;
 		struct bytes key = proto_bytes(is_key ? shown->keys[at] : shown->directories[at - shown->n_keys]);
-		if (key.size == 0 || key.size > LIMIT_KEY_BYTES)
+		if (key.size == 0 || key.size > LIMIT_KEY_BYTES || (!is_key && key.data[key.size - 1] != '/'))
 			return ERR_INVALID;
-		TRY(tree_require_unchanged(tree, is_key ? (struct kv_range){.start = key} : kv_prefix(key, tree->arena),
-		                           shown->revision));
+		TRY((is_key ? tree_require_key : tree_require_directory)(tree, key, shown->revision));
 	}
 	return ERR_OK;
 }
@@ -520,6 +520,14 @@ static enum err import_list_removed(struct rpc_call *call, const Etcfs__Control_
 	return ERR_OK;
 }
 
+/* COMPAT 0.8.0: its `etcfs edit` sends base_revision instead of a guard. */
+static const Etcfs__Control__Shown *apply_find_guard(struct rpc_call *call, const Etcfs__Control__ApplyRequest *request)
+{
+	if (request->base_revision == 0)
+		return request->shown;
+	return control_shown_path(proto_bytes(request->path), request->base_revision, &call->scratch);
+}
+
 /* Plans both methods. `import` has the fields that only an import has; without it, all must fit one revision. */
 static enum err apply_plan(struct rpc_call *call, const Etcfs__Control__ApplyRequest *request,
                            const Etcfs__Control__ImportRequest *import, struct kv_command *ret_command)
@@ -527,8 +535,9 @@ static enum err apply_plan(struct rpc_call *call, const Etcfs__Control__ApplyReq
 	struct planned *planned = call->state;
 	struct bytes path = tree_path(request->path);
 	struct tree_want *wants = NULL, *above = NULL;
-	enum err err =
-	    request->base_revision == 0 ? apply_check_path(call, request->path) : tree_check_path(call, request->path);
+	const Etcfs__Control__Shown *shown = apply_find_guard(call, request);
+	bool has_read = shown != NULL && shown->n_keys != 0; /* So the path is not mistyped. */
+	enum err err = has_read ? tree_check_path(call, request->path) : apply_check_path(call, request->path);
 	if (err == ERR_OK)
 		err = (import != NULL ? import_wants : apply_wants)(call, request, path, &wants);
 	if (err == ERR_OK && import != NULL)
@@ -554,7 +563,6 @@ static enum err apply_plan(struct rpc_call *call, const Etcfs__Control__ApplyReq
 	                           .existing = request->existing,
 	                           .uid = is_remote ? 0 : request->uid,
 	                           .gid = is_remote ? 0 : request->gid,
-	                           .base_revision = request->base_revision,
 	                           .above = above,
 	                           .above_count = import != NULL ? import->n_above : 0,
 	                           .leaves_leased = import != NULL && import->leaves_leased,
@@ -564,7 +572,7 @@ static enum err apply_plan(struct rpc_call *call, const Etcfs__Control__ApplyReq
 	if (err == ERR_OK)
 		err = tree_apply(&planned->tree, &asked);
 	if (err == ERR_OK)
-		err = planned_check_shown(&planned->tree, request->shown);
+		err = planned_check_shown(&planned->tree, shown);
 	return planned_finish(call, err, request->dry_run, ret_command);
 }
 

@@ -34,11 +34,13 @@ static enum cli_exit checks_refuse_unchecked(const char *what, const char *why)
 	                    what, why);
 }
 
-/* Tells the guard that a check may have read every file below this key. */
+/* Tells the guard that a check may have read every file below this key. A change of several revisions is guarded as a
+ * whole, because its guard has to move on from one revision to the next. */
 static void checks_note_read(struct plan *plan, const char *key)
 {
+	bool is_narrower = synced_rest(plan->top, key) != NULL && !plan->change->is_stepwise;
 	plan->checked = arena_more(plan->change->arena, plan->checked, plan->checked_count, sizeof key);
-	plan->checked[plan->checked_count++] = synced_rest(plan->top, key) != NULL ? key : plan->top;
+	plan->checked[plan->checked_count++] = is_narrower ? key : plan->top;
 }
 
 /* ---- what a check sees ---- */
@@ -192,7 +194,8 @@ static bool checks_loses_line(const struct plan *plan, struct planned_file *file
 	return false;
 }
 
-/* Whether each change that the place shows removes an account, an access file, or a line of one. */
+/* Returns true if the change is a revocation as far as this place is concerned: every changed file there is an account
+ * or an access file, and is either deleted or loses a line. */
 static bool checks_see_revocation(const struct plan *plan, const struct place *place)
 {
 	for (struct planned_file *file = plan->files; file < plan->files + plan->count; file++) {

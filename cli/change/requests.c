@@ -67,8 +67,7 @@ struct change change_of_apply(const struct invocation *invocation, Etcfs__Contro
 {
 	request->uid = geteuid();
 	request->gid = getegid();
-	return (struct change){CHANGE_OF(apply_send, request),
-	                       .shown = request->base_revision == 0 ? &request->shown : NULL,
+	return (struct change){CHANGE_OF(apply_send, request), .shown = &request->shown,
 	                       .files = {request->files, request->n_files}, .keeps_owners = !request->archive};
 }
 

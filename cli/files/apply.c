@@ -19,6 +19,8 @@ static enum cli_exit apply_keep_modes(const struct invocation *invocation, Etcfs
 {
 	struct tree_listing now;
 	TRY_EXIT(tree_list(invocation, invocation->to ?: "/", NULL, arena, &now));
+	if (now.count != 0 && request->n_files != 0 && S_ISDIR(request->files[0]->mode))
+		request->files[0]->mode |= S_IXGRP | S_IXOTH; /* The listing lacks a top that has no attributes. */
 	for (size_t at = 0; at < now.count; at++) {
 		struct bytes name = plan_name_of(proto_bytes(request->path), proto_bytes(now.entries[at]->key));
 		Etcfs__Control__ApplyFile *file =
@@ -30,16 +32,36 @@ static enum cli_exit apply_keep_modes(const struct invocation *invocation, Etcfs
 	return EXIT_OK;
 }
 
+static bool apply_closes_top(const struct change *change)
+{
+	const struct change_result *plan = &change->result;
+	for (size_t at = 0; at < plan->count && !change->invocation->archive; at++)
+		if (plan->changes[at]->kind == ETCFS__CONTROL__PLANNED_KIND__attributes &&
+		    bytes_equal(plan_name_of(change->path, proto_bytes(plan->changes[at]->key)), BYTES_LITERAL("/")))
+			return true;
+	return false;
+}
+
+/* A source can be private by accident, as after `mktemp -d`. Closing the destination would then lock its service out. */
 static enum cli_exit apply_show(const struct change *change, struct question *ret_question)
 {
 	const struct change_result *plan = &change->result;
+	const char *source = change->invocation->arguments[0];
 	ret_question->text = change_question_of_copy(change, plan->count, change_count_removed(plan), "Apply them?");
+	if (apply_closes_top(change)) {
+		command_warn(
+		    "%s is closed to other users, so %s is closed to them too; to prevent that, run 'chmod go+x "
+		    "%s' first",
+		    source, change->invocation->to, source);
+		ret_question->text = ret_question->text ?: "Close it?";
+	}
 	if (ret_question->text != NULL && question_has_person(change->invocation))
 		change_print(plan->changes, plan->count, change->arena);
 	return EXIT_OK;
 }
 
-/* The revision has changed the times of the directories. So this sends the directories again, alone. */
+/* The revision has changed the times of the directories. So this sends the directories again, alone. The daemon
+ * takes only their times, so this needs no guard. */
 static enum cli_exit apply_directory_times(const struct invocation *invocation,
                                            const Etcfs__Control__ApplyRequest *whole, struct arena *arena)
 {
@@ -49,7 +71,6 @@ static enum cli_exit apply_directory_times(const struct invocation *invocation,
 	request.n_files = 0;
 	request.remove = request.dry_run = false;
 	request.existing = true; /* somebody may have removed one since */
-	request.base_revision = 0;
 	request.shown = NULL;
 	for (size_t at = 0; at < whole->n_files; at++)
 		if (S_ISDIR(whole->files[at]->mode))
@@ -116,8 +137,9 @@ const struct command cmd_apply = {
             "directory. --archive preserves everything that cp -a does instead: owners, modes, times, ACLs,\n"
             "extended attributes, hard links, special files.\n"
             "\n"
-            "It asks first if files would be deleted or --to is missing; in a script, pass --yes. --delete\n"
-            "requires --to, and refuses an empty DIR. See COPYING TREES in etcfs(1).\n"
+            "It asks first if files would be deleted, if --to is missing, or if a private DIR would close the\n"
+            "destination; in a script, pass --yes. --delete requires --to, and refuses an empty DIR.\n"
+            "See COPYING TREES in etcfs(1).\n"
             "\n"
             "Examples\n"
             "  etcfs apply --to /nginx ./nginx\n"

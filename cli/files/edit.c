@@ -26,6 +26,7 @@
 #include "cli/common/message.h"
 #include "cli/common/tree_client.h"
 #include "cli/files/edit_preview.h"
+#include "cli/files/edit_renames.h"
 #include "cli/local/local.h"
 #include "cli/local/writer.h"
 #include "client/node/client.h"
@@ -316,7 +317,8 @@ static enum cli_exit edit_apply(const struct edit *edit)
 		request.files[0]->mode = edit->mode; /* the mode of the original counts, not that of the edited copy */
 	request.path = proto_data(edit->path);
 	request.remove = true;
-	request.base_revision = edit->listing.revision;
+	request.shown = control_shown_path(edit->path, edit->listing.revision, edit->arena);
+	edit_close_renamed(&edit->listing, &request, edit->arena);
 	TRY_EXIT(edit_preview_templates(edit, &request));
 	struct change change = change_of_apply(edit->invocation, &request, edit->arena);
 	change.is_handwritten = true;

@@ -196,6 +196,18 @@ static enum err amend_check_base(struct amend *amend)
 	return err;
 }
 
+/* A check may have read any watched file, so none may be saved between this plan and its transaction either. That
+ * cannot be required beside keys with a lease. */
+static void amend_guard_watched(struct amend *amend)
+{
+	for (size_t at = 0; at < amend->now.count; at++)
+		if (amend->now.records[at].lease != 0 && amend_is_watched(amend, amend->present[at]))
+			return;
+	struct tree_plan *plan = amend->plan;
+	struct bytes watched = amend->asked->watched.size > plan->path.size ? amend->asked->watched : plan->path;
+	tree_plan_guard_range(plan, kv_prefix(tree_with(watched, '/', plan->arena), plan->arena));
+}
+
 /* ---- removals ---- */
 
 /* A directory without a marker would end with its last file. */
@@ -433,6 +445,8 @@ enum err tree_amend(struct tree_plan *plan, const struct tree_amend *asked)
 		err = amend_read(&amend);
 	if (err == ERR_OK)
 		err = amend_check_base(&amend);
+	if (err == ERR_OK && asked->user == NULL) /* A user could learn when hidden files change. */
+		amend_guard_watched(&amend);
 	for (size_t at = 0; at < asked->removed_count && err == ERR_OK; at++)
 		err = amend_remove(&amend, at);
 	if (err == ERR_OK)

@@ -56,6 +56,23 @@ static enum err apply_present_attr(const struct tree_making *making, struct byte
 	return ERR_OK;
 }
 
+/* Somebody may have changed the directory's other attributes since the request that wrote its files. */
+static enum err apply_times(const struct tree_making *making, const struct tree_want *want,
+                            struct kv_record *ret_wanted)
+{
+	struct attr present, attr;
+	int64_t revision;
+	TRY(tree_look_directory(making->plan->view, want->key, making->arena, &present, &revision));
+	present.atime_ns = want->attr->atime_ns;
+	present.mtime_ns = want->attr->mtime_ns;
+	TRY(apply_archived(making, &(struct tree_want){.key = want->key, .mode = present.mode, .attr = &present},
+	                   &attr));
+	*ret_wanted = making->now ? *making->now : (struct kv_record){.key = want->key};
+	ret_wanted->attr = attr_encode(&attr, making->arena);
+	ret_wanted->attr_is_older = false;
+	return ERR_OK;
+}
+
 /* An existing file keeps its owner and xattrs. One of another type is replaced by a new file. */
 static enum err apply_attr(const struct tree_making *making, const struct tree_want *want, struct attr *ret_attr)
 {
@@ -72,14 +89,25 @@ static enum err apply_attr(const struct tree_making *making, const struct tree_w
 	return ERR_OK;
 }
 
-/* The top directory stays as it is, if it exists. */
-static bool apply_is_top(const struct tree_making *making, struct bytes key, struct kv_record *ret_wanted)
+/* The top of a source is often just a checkout or a temporary directory, whose mode means little. So an existing top
+ * directory is closed only to those whom the source keeps out altogether, because they could otherwise read its files.
+ * ERR_NOT_FOUND: the key is something else. */
+static enum err apply_top(const struct tree_making *making, const struct tree_want *want, struct kv_record *ret_wanted)
 {
-	struct kv_directory directory;
-	if (key.size != making->plan->path.size + 1 || !tree_is_directory(key))
-		return false;
-	*ret_wanted = making->now ? *making->now : (struct kv_record){.key = key};
-	return making->now || kv_directory(making->plan->view, key, &directory) == ERR_OK;
+	struct attr attr;
+	if (want->key.size != making->plan->path.size + 1 || !tree_is_directory(want->key))
+		return ERR_NOT_FOUND;
+	TRY(apply_present_attr(making, want->key, &attr));
+	uint32_t closed = ((want->mode & S_IXGRP) == 0 ? S_IRWXG : 0) | ((want->mode & S_IXOTH) == 0 ? S_IRWXO : 0);
+	*ret_wanted = making->now ? *making->now : (struct kv_record){.key = want->key};
+	if ((attr.mode & closed & ~want->mode) == 0 ||
+	    making->plan->path.size == 0) /* Closing the root would close every file. */
+		return ERR_OK;
+	attr_set_mode(&attr, attr_mode_of_copy(&attr, attr.mode & ~closed), making->arena);
+	attr.ctime_ns = making->plan->now_ns;
+	*ret_wanted =
+	    (struct kv_record){.key = want->key, .value = ret_wanted->value, .attr = attr_encode(&attr, making->arena)};
+	return ERR_OK;
 }
 
 /* Only the content changes. Other content for a link or a device makes a regular file of it. */
@@ -113,9 +141,12 @@ static enum err apply_make(const struct tree_making *making, struct kv_record *r
 		*ret_wanted = (struct kv_record){.key = want->key, .value = want->value, .is_open = want->is_open};
 		return ERR_OK;
 	}
-	if (!want->attr && apply_is_top(making, want->key, ret_wanted))
-		return ERR_OK;
-	enum err err = apply_attr(making, want, &attr);
+	if (asked->existing && want->attr && tree_is_directory(want->key))
+		return apply_times(making, want, ret_wanted);
+	enum err err = want->attr ? ERR_NOT_FOUND : apply_top(making, want, ret_wanted);
+	if (err != ERR_NOT_FOUND)
+		return err;
+	err = apply_attr(making, want, &attr);
 	if (err == ERR_OK)
 		*ret_wanted = (struct kv_record){.key = want->key,
 		                                 .value = want->value,
@@ -210,30 +241,6 @@ static enum err apply_above(struct tree_plan *plan, const struct tree_apply *ask
 			err = tree_plan_put(plan, NULL, &made);
 	}
 	return err;
-}
-
-/* ---- changes since the base revision ---- */
-
-static enum err apply_changed(struct tree_plan *plan, struct bytes key, const char *how)
-{
-	return tree_fail(plan, ERR_CONFLICT, "someone else has %s %.*s in the meantime", how, (int)key.size,
-	                 (const char *)key.data);
-}
-
-static enum err apply_base(struct tree_plan *plan, const struct tree_apply *asked, const struct tree_records *now)
-{
-	struct tree_records then;
-	size_t at = 0;
-	enum err err = tree_plan_read(plan, asked->base_revision, &then);
-	for (size_t i = 0; i < now->count && err == ERR_OK; i++) {
-		const struct kv_record *record = &now->records[i];
-		if (at < then.count && bytes_compare(then.records[at].key, record->key) < 0)
-			return apply_changed(plan, then.records[at].key, "removed");
-		if (record->mod_revision > asked->base_revision)
-			return apply_changed(plan, record->key, "changed");
-		at++;
-	}
-	return err == ERR_OK && at < then.count ? apply_changed(plan, then.records[at].key, "removed") : err;
 }
 
 /* ---- the whole plan ---- */
@@ -362,11 +369,7 @@ static enum err apply_wanted(struct tree_plan *plan, const struct tree_apply *wh
 	                           .part = asked->part,
 	                           .make = apply_make,
 	                           .argument = asked};
-	enum err err = apply_read(plan, asked, &match.now);
-	if (err == ERR_OK && asked->base_revision != 0)
-		err = apply_base(plan, asked, &match.now);
-	if (err != ERR_OK)
-		return err;
+	TRY(apply_read(plan, asked, &match.now));
 	if (apply_wants_root(asked, &match.now)) {
 		asked->wants++;
 		match.wanted_count = --asked->count;
@@ -388,7 +391,7 @@ static enum err apply_wanted(struct tree_plan *plan, const struct tree_apply *wh
 	match.link_to = link_to;
 	match.is_left = is_left;
 	plan->times_later = asked->part && !asked->existing;
-	err = apply_siblings(plan, asked, keys);
+	enum err err = apply_siblings(plan, asked, keys);
 	if (err == ERR_OK && asked->count != 0)
 		err = apply_above(plan, asked);
 	if (err == ERR_OK)

@@ -50,6 +50,8 @@ enum err tree_plan_check(struct tree_plan *plan) MUST_USE;
 enum err tree_fail(struct tree_plan *plan, enum err err, const char *format, ...)
     __attribute__((format(printf, 3, 4))) MUST_USE;
 void tree_plan_compare(struct tree_plan *plan, struct kv_compare compare);
+/* No key of the range may be written between the view and the transaction. */
+void tree_plan_guard_range(struct tree_plan *plan, struct kv_range range);
 /* The key's target must still be this number. */
 void tree_plan_guard(struct tree_plan *plan, struct bytes key, enum kv_target target, int64_t number);
 /* Puts a record: copies key, value and attr of `wanted`. `now` is the whole record that has the key at present, or

@@ -64,6 +64,13 @@ void tree_plan_guard(struct tree_plan *plan, struct bytes key, enum kv_target ta
 	    plan, (struct kv_compare){.target = target, .result = KV_EQUAL, .range = {.start = key}, .number = number});
 }
 
+void tree_plan_guard_range(struct tree_plan *plan, struct kv_range range)
+{
+	tree_plan_compare(
+	    plan, (struct kv_compare){
+	              .target = KV_MOD, .result = KV_LESS, .range = range, .number = kv_view_revision(plan->view) + 1});
+}
+
 static void plan_guard_empty(struct tree_plan *plan, struct kv_txn *txn, struct bytes start, struct bytes end)
 {
 	struct kv_compare *compares = (struct kv_compare *)txn->compares;
@@ -132,10 +139,7 @@ static enum err plan_guard_new(struct tree_plan *plan, struct bytes key)
 	/* Old versions must come back in one revision, whose number of compares is limited too. One range covers the
 	 * key and a directory of its name. It is slower to check, and has a few other names, such as NAME.bak. */
 	if (plan->goes_back && !tree_is_directory(key)) {
-		tree_plan_compare(plan, (struct kv_compare){.target = KV_MOD,
-		                                            .result = KV_LESS,
-		                                            .range = {key, tree_with(key, '/' + 1, plan->arena)},
-		                                            .number = kv_view_revision(plan->view) + 1});
+		tree_plan_guard_range(plan, (struct kv_range){key, tree_with(key, '/' + 1, plan->arena)});
 		return ERR_OK;
 	}
 	tree_plan_guard(plan, key, KV_MOD, 0);
@@ -415,9 +419,7 @@ void tree_plan_delete(struct tree_plan *plan, const struct kv_record *now)
 void tree_plan_delete_directory(struct tree_plan *plan, struct bytes directory)
 {
 	struct kv_range all = kv_prefix(directory, plan->arena);
-	tree_plan_compare(
-	    plan, (struct kv_compare){
-	              .target = KV_MOD, .result = KV_LESS, .range = all, .number = kv_view_revision(plan->view) + 1});
+	tree_plan_guard_range(plan, all);
 	plan_op(plan, KV_DELETE)->del.range = all;
 	plan_tell(plan, TREE_REMOVED, directory);
 }

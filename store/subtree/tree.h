@@ -112,7 +112,9 @@ struct tree_plan {
 	size_t compare_count, op_count, change_count, bytes;
 	bool keeps_times; /* a different modification time is a difference, too */
 	bool times_later; /* but not of directories: their files may still follow */
-	bool takes_over;  /* written keys lose their lease, and are no longer open to etcd's clients */
+	/* tree_check_shown() accepts the removal of later files, and later saves that have kept a file's attributes. */
+	bool overrides_saves;
+	bool takes_over; /* written keys lose their lease, and are no longer open to etcd's clients */
 	/* The wanted records are old versions. A file whose content they replace gets the current time, and any other
 	 * file keeps its time. tree_restore() sets this itself. */
 	bool goes_back;
@@ -196,9 +198,8 @@ struct tree_apply {
 	size_t removed_count;
 	bool leaves_leased;     /* do not change those either */
 	bool keeps_attributes;  /* existing files and directories keep theirs, if none are wanted */
-	bool existing;          /* skip wanted directories that do not exist */
+	bool existing;          /* wanted directories get only their times, and are skipped if they do not exist */
 	uint32_t uid, gid;      /* for new files; existing ones keep their owner and their xattrs */
-	int64_t base_revision;  /* not 0: ERR_CONFLICT if anything at or below the path has changed since */
 	struct tree_part *part; /* NULL: these are all files, and one transaction must hold all changes */
 };
 /* Makes the subtree what `whole` wants. Errors: see tree_restore(). ERR_CONFLICT also: a directory is where a file is
@@ -225,8 +226,10 @@ enum err tree_amend(struct tree_plan *plan, const struct tree_amend *asked) MUST
 /* Call this on a finished plan whose preview was made at `revision`. ERR_CONFLICT: the plan would overwrite or remove a
  * later change. ERR_COMPACTED: that can no longer be determined. */
 enum err tree_check_shown(struct tree_plan *plan, int64_t revision) MUST_USE;
-/* The same for keys that the plan depends on, but may not change. The range is lent as long as the plan is used. */
-enum err tree_require_unchanged(struct tree_plan *plan, struct kv_range range, int64_t revision) MUST_USE;
+/* The same for a key that the plan depends on, but may not change. It is lent as long as the plan is used. */
+enum err tree_require_key(struct tree_plan *plan, struct bytes key, int64_t revision) MUST_USE;
+/* The same for everything in a directory, except files that have come and gone since. */
+enum err tree_require_directory(struct tree_plan *plan, struct bytes directory, int64_t revision) MUST_USE;
 
 /* ---- one key ---- */
 

@@ -184,6 +184,15 @@ def a_script_makes_a_new_plan_after_a_conflict(site):
     _for_each(site, attempt, only=lambda command: command.asks and "undo" not in command.words)
 
 
+def a_file_that_keeps_changing_is_never_overwritten_unplanned(site):
+    with site.machines(1) as (machine,):
+        trial = _Trial(machine, COMMANDS["apply"], ":", ":")
+        trial.set_check(f"etcfs put {trial.key} colleague")
+        said = trial.run(status=1)
+        expect("keeps changing" in said, said)
+        trial.expect_changed(said, "colleague")
+
+
 def a_template_does_not_lose_its_tags_unnoticed(site):
     def attempt(trial):
         said = trial.run(status=int("--yes" not in trial.command.lacks), yes=False)
@@ -273,6 +282,29 @@ def a_copy_never_widens_access(site):
     _for_each(site, attempt, "cd {mounted}; umask 0; mkdir sub new; touch new/file closed; chmod 777 $FILE; "
               "chmod 600 closed", "cd {mounted}; rm -r new; chmod 640 $FILE; chmod 700 sub; chmod 644 closed",
               only=lambda command: command.copies)
+
+
+def a_private_source_closes_its_destination_after_a_question(site):
+    with site.machines(1) as (machine,):
+        trial = _Trial(machine, COMMANDS["apply"], ":", "chmod 2775 {mounted}")
+        apply = f"etcfs apply --to /app {trial.places['new']}"
+        said = machine.sh(f"chmod 750 {trial.places['new']}; {apply}", 1)
+        expect("--yes" in said and "chmod" in said, said)
+        trial.expect_unchanged(said)
+        for option, mode in ("--keep-modes", 0o2775), ("--yes", 0o2770):
+            said = machine.sh(f"{apply} {option}")
+            expect(trial.mounted.stat().st_mode & 0o7777 == mode, f"{option}: {said}")
+
+
+def a_rename_in_an_editor_gains_no_reader(site):
+    cases = {"denied": ("setfacl -m u:7001:-", 0o600), "group": ("chgrp 7002 $0; chmod 604", 0o600),
+             "directory": ("rm $0; mkdir $0; setfacl -m u:7001:-", 0o700), "roots": ("chmod 640", 0o640),
+             "script": ("chmod 711", 0o711)}
+    with site.machines(1) as (machine,):
+        for name, (script, mode) in cases.items():
+            sh(f"umask 022; mkdir -p app; cd app; sh -ec 'touch $0; {script} $0' {name}", cwd=site[1].mount)
+            said = machine.sh(f"TMPDIR=$ROOT EDITOR='f() {{ mv $1/{name} $1/{name}.new; }}; f' etcfs edit /app")
+            expect((site[1] / f"app/{name}.new").stat().st_mode & 0o777 == mode, f"{name}: {said}")
 
 
 def a_dry_run_warns_of_new_readers_and_changes_nothing(site):
