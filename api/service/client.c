@@ -5,6 +5,7 @@
 #include <grp.h>
 #include <poll.h>
 #include <pwd.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -50,6 +51,7 @@ struct client_search {
 	struct tcp_owner owner;
 	struct credentials *credentials; /* the result */
 	bool is_certain;                 /* the databases have answered */
+	_Atomic bool is_abandoned;       /* a connection has stopped waiting for it */
 	LIST_HEAD(, client_wait) waiting;
 };
 
@@ -159,7 +161,10 @@ static void client_search_run_root(struct aside_work *work)
 	    [HOLDER_CONTAINED] = "it runs in a container or a chroot",
 	};
 	struct client_search *search = (struct client_search *)work;
-	const struct holder holder = holders_find(&search->clients->holders, search->owner.inode);
+	/* No process has a socket that was closed, so that search would take the longest, and delay all others. */
+	const struct holder holder = atomic_load(&search->is_abandoned)
+	                                 ? (struct holder){.place = HOLDER_UNSEEN}
+	                                 : holders_find(&search->clients->holders, search->owner.inode);
 	struct caller caller = {.kind = CALLER_CLIENT, .login = holder.login};
 	if (holder.place != HOLDER_HERE)
 		caller = (struct caller){.kind = CALLER_STRANGER,
@@ -245,13 +250,19 @@ static struct client_search *clients_search(struct clients *clients, struct tcp_
 
 /* ---- all clients ---- */
 
-static struct credentials *clients_find_root(struct clients *clients, struct tcp_owner owner, struct client_wait *wait)
+static struct credentials *clients_await(struct clients *clients, struct client_search *search,
+                                         struct client_wait *wait)
 {
-	struct client_search *search = clients_begin_search(clients, owner);
 	if (search == NULL)
 		return credentials_ref(clients->stranger);
+	wait->search = search;
 	LIST_INSERT_HEAD(&search->waiting, wait, next);
 	return NULL;
+}
+
+static struct credentials *clients_find_root(struct clients *clients, struct tcp_owner owner, struct client_wait *wait)
+{
+	return clients_await(clients, clients_begin_search(clients, owner), wait);
 }
 
 static struct credentials *clients_find_user(struct clients *clients, struct tcp_owner owner, struct client_wait *wait)
@@ -263,11 +274,7 @@ static struct credentials *clients_find_user(struct clients *clients, struct tcp
 		if (credentials->caller.uid == owner.uid)
 			return credentials_ref(credentials);
 	}
-	struct client_search *search = clients_search(clients, owner);
-	if (search == NULL)
-		return credentials_ref(clients->stranger);
-	LIST_INSERT_HEAD(&search->waiting, wait, next);
-	return NULL;
+	return clients_await(clients, clients_search(clients, owner), wait);
 }
 
 struct credentials *clients_find(struct clients *clients, int fd, struct client_wait *wait)
@@ -290,6 +297,7 @@ struct credentials *clients_anonymous(struct clients *clients)
 
 void clients_forget(struct client_wait *wait)
 {
+	atomic_store(&wait->search->is_abandoned, true);
 	LIST_REMOVE(wait, next);
 }
 

@@ -21,6 +21,7 @@ enum {
 /* Embedded in a connection that waits for its client. */
 struct client_wait {
 	LIST_ENTRY(client_wait) next;
+	struct client_search *search;                                             /* set by clients_find() */
 	void (*found)(struct client_wait *wait, struct credentials *credentials); /* gets a reference */
 };
 

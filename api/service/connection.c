@@ -221,12 +221,18 @@ static bool connection_reads(const struct connection *connection)
 	       connection->credentials != NULL;
 }
 
+/* While its user is looked up, a connection reads nothing, but notices if the client leaves. */
+static uint32_t connection_input_events(const struct connection *connection)
+{
+	if (connection->credentials == NULL)
+		return EPOLLRDHUP | EPOLLET;
+	return connection_reads(connection) ? EPOLLIN : 0;
+}
+
 static void connection_watch(struct connection *connection)
 {
-	bool reads = connection_reads(connection);
-	uint32_t events =
-	    (reads ? (uint32_t)EPOLLIN : 0) | (connection_backlog_bytes(connection) > 0 ? (uint32_t)EPOLLOUT : 0);
-	reactor_change(connection->set->reactor, &connection->source, events);
+	uint32_t output = connection_backlog_bytes(connection) > 0 ? EPOLLOUT : 0;
+	reactor_change(connection->set->reactor, &connection->source, connection_input_events(connection) | output);
 }
 
 static bool connection_is_over(const struct connection *connection)
@@ -507,6 +513,15 @@ void connection_resume(struct connection *connection)
 		connection_hand_over(connection);
 }
 
+/* A client may also close its side after a request, and still want the answer. */
+static bool connection_is_abandoned(const struct connection *connection, uint32_t events)
+{
+	char byte;
+	if ((events & EPOLLRDHUP) != 0 && recv(connection->source.fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0)
+		return true;
+	return (events & (EPOLLHUP | EPOLLERR)) != 0 && (events & EPOLLIN) == 0;
+}
+
 static void connection_ready(struct reactor_source *source, uint32_t events)
 {
 	struct connection *connection = (struct connection *)source;
@@ -514,7 +529,7 @@ static void connection_ready(struct reactor_source *source, uint32_t events)
 		connection_pass_over(connection);
 		return;
 	}
-	if (!connection->closed && (events & (EPOLLHUP | EPOLLERR)) != 0 && (events & EPOLLIN) == 0)
+	if (!connection->closed && connection_is_abandoned(connection, events))
 		connection_close(connection);
 	if (!connection->closed && (events & EPOLLOUT) != 0)
 		connection_fetched(connection);
@@ -585,7 +600,7 @@ void connection_open(struct connection_set *set, int fd, const struct tls_contex
 	connection->credentials = set->protocol->is_for_probes
 	                              ? clients_anonymous(set->clients)
 	                              : clients_find(set->clients, fd, &connection->client_wait);
-	if (reactor_add(set->reactor, &connection->source, connection->credentials != NULL ? EPOLLIN : 0) != ERR_OK) {
+	if (reactor_add(set->reactor, &connection->source, connection_input_events(connection)) != ERR_OK) {
 		if (connection->credentials == NULL)
 			clients_forget(&connection->client_wait);
 		close(fd);

@@ -139,6 +139,21 @@ def a_full_port_leaves_the_other_one_open(monitored):
         etcdctl.put(node, "/motd", b"served")
 
 
+def clients_that_have_left_delay_nobody(monitored):
+    """The daemon searches all processes for each connection of root. Sockets that are in transit belong to no process,
+    so these searches take the longest."""
+    node, (here, there) = monitored[1], socket.socketpair()
+    with here, there, contextlib.ExitStack() as stack:
+        node.signal(signal.SIGSTOP)
+        for _ in range(2):  # one message takes at most 253 descriptors
+            with contextlib.ExitStack() as half:
+                socket.send_fds(here, [b"."], [one.fileno() for one in crowd(half, node.client_port, CLIENTS_MAX // 2)])
+        last = crowd(stack, node.client_port, 1)[0]
+        node.signal(signal.SIGCONT)
+        expect(last.recv(1) == b"", "the client port is full")
+    etcdctl.put(node, "/motd", b"served")
+
+
 def a_restart_in_place_serves_it_again(monitored):
     before = connect(monitored.plain)
     ask(before, "/livez")
@@ -163,5 +178,5 @@ def wrong_urls_name_their_option(monitored):
 
 if __name__ == "__main__":
     run(Monitored(), its_paths_answer_and_name_no_key, nothing_else_is_served, https_has_the_rules_of_the_client_port,
-        a_full_port_leaves_the_other_one_open, a_restart_in_place_serves_it_again, wrong_urls_name_their_option,
-        needs=["etcdctl", "curl", "openssl"])
+        a_full_port_leaves_the_other_one_open, clients_that_have_left_delay_nobody,
+        a_restart_in_place_serves_it_again, wrong_urls_name_their_option, needs=["etcdctl", "curl", "openssl"])
