@@ -49,7 +49,8 @@ PAGE = {"writes": bench_files.writes, "events": bench_files.latency_of_events, "
 PARTS = {**PAGE, "short": bench_short.short_form, "clients": bench_api.all_clients, "compaction": bench_api.compaction,
          "million": bench_memory.million, "backup": bench_backup.bench_backups, "tls": bench_tls.tls,
          "directories": bench_directories.bench_directories, "large-files": bench_files.large_files,
-         "gluster": bench_gluster.bench_gluster, "full-cache": bench_pauses.full_cache, "copy": bench_api.local_copy}
+         "gluster": bench_gluster.bench_gluster, "full-cache": bench_pauses.full_cache, "copy": bench_api.local_copy,
+         "busy-year": bench_history.busy_year}
 
 
 def print_machine():

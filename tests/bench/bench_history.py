@@ -5,7 +5,9 @@ One node saves the files of each month with its clock set back to that month. Th
 """
 
 import base64
+import fcntl
 import glob
+import json
 import multiprocessing
 import os
 import random
@@ -14,12 +16,13 @@ import socket
 import statistics
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
 from figures import Table, by_turns, per_second, ratio, resident_mib
 from lib.cluster import SteadyCluster
 from lib.crowd import running_seconds
-from lib.harness import expect, save, sh, until
+from lib.harness import BUILDDIR, expect, save, sh, until
 from sides import LEADER, Ours, measured, settle, turns
 
 SAVES_A_DAY = (100, 1000)
@@ -29,6 +32,8 @@ RENAMED_EVERY = 10  # one in so many saves goes through a temporary file with a 
 HISTORY_BYTES = "2GiB"  # so that the larger history is kept whole
 SCRUB_SECONDS, IDLE_SECONDS = 15, 20  # a scrub has begun after the first, and is measured for the second
 LONG_SECONDS = 600
+DAY_SECONDS = 24 * 60 * 60
+BUSY_RETENTION = "3s"  # about the time in which the busy client makes the writes of a day
 
 
 def _write(node, month, count, writer):
@@ -70,7 +75,17 @@ def _create(node):
     node.etcfs("import", "--to", "/etc", tree)
 
 
-def _live_a_year(node, saves):
+def _save_a_month(node, month, saves):
+    writers = [multiprocessing.Process(target=_write, args=(node, month, -(-saves // MONTHS // WRITERS), writer))
+               for writer in range(WRITERS)]
+    for writer in writers:
+        writer.start()
+    for writer in writers:
+        writer.join()
+    expect(not any(writer.exitcode for writer in writers), "a writer has failed")
+
+
+def _live_a_year(node, saves, live_a_month=_save_a_month):
     libraries, usual = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1"), node.prefix
     expect(libraries, "not installed: faketime")
     for month in range(MONTHS):
@@ -79,13 +94,7 @@ def _live_a_year(node, saves):
         node.start().wait_ready()
         if month == 0:
             _create(node)
-        writers = [multiprocessing.Process(target=_write, args=(node, month, -(-saves // MONTHS // WRITERS), writer))
-                   for writer in range(WRITERS)]
-        for writer in writers:
-            writer.start()
-        for writer in writers:
-            writer.join()
-        expect(not any(writer.exitcode for writer in writers), "a writer has failed")
+        live_a_month(node, month, saves)
         node.stop()
     node.prefix = usual
 
@@ -114,13 +123,12 @@ def _commands(options, node):
                 "`log` of a file that last changed a year ago": ("log", "--revisions", "/etc/rare"),
                 "`log` of all changes of a file": ("log", "--revisions", "/etc/d7/f7"),
                 "`restore --at -180d --dry-run` of all files": ("restore", "--at", "-180d", "--dry-run", "/etc"),
-                "`backup`": ("backup", node.folder / "backup")}
+                "`backup --history=false`": ("backup", "--history=false", node.folder / "backup")}
     found = {f"{name}, s": statistics.median(_timed(partial(node.etcfs, *words)) for _ in range(options.rounds))
              for name, words in commands.items()}
     restore = partial(node.etcfs, "restore", "--yes", "--at", "-180d", "/etc/d8")
     found["`restore --at -180d` of a directory, s"] = _timed(restore)
-    found["`backup --history`, s"] = _timed(
-        partial(node.etcfs, "backup", "--history", node.folder / "backup", seconds=LONG_SECONDS))
+    found["`backup`, s"] = _timed(partial(node.etcfs, "backup", node.folder / "backup", seconds=LONG_SECONDS))
     found["first `log --git` of a directory, s"] = _timed(
         partial(node.etcfs, "log", "--git", node.folder / "git", "/etc/d7", seconds=LONG_SECONDS))
     return {name: f"{seconds:.2f}" for name, seconds in found.items()}
@@ -172,12 +180,16 @@ def _idle_percent(cluster):
     return 100 * (running_seconds(*pids) - before) / IDLE_SECONDS / len(pids)
 
 
+def _store_mib(node):
+    return sh(f"du -sm --exclude reserve '{node.data}/store'").split()[0]
+
+
 def _costs(cluster):
     node = cluster[1]
     counted = _counted_bytes(node)
     return {"revisions": f"{int(node.status()['revision']):,}",
             "size as `--history-bytes` counts it, MiB": f"{counted / 2**20:,.0f}",
-            "store on disk, MiB": sh(f"du -sm --exclude reserve '{node.data}/store'").split()[0],
+            "store on disk, MiB": _store_mib(node),
             "memory of a member, MiB": f"{resident_mib([node.process.pid]):,.0f}",
             "CPU of an idle member, % of a core": f"{_idle_percent(cluster):.2f}"}
 
@@ -203,5 +215,66 @@ def history(options):
             columns.append(_column(options, 365 * saves // options.divisor, Ours(plain)))
     table = Table(f"A year of history of {DIRECTORIES * FILES:,} files of 1 KiB, on three members", "",
                   *(f"{saves // options.divisor:,} saves a day" for saves in SAVES_A_DAY))
+    for name in columns[0]:
+        table.row(name, *(column[name] for column in columns))
+
+
+def _lock(node, count, writer):
+    with open(node / f"etc/d{writer}/f0", encoding="utf-8") as file:
+        for _ in range(count):
+            fcntl.flock(file, fcntl.LOCK_EX)
+            fcntl.flock(file, fcntl.LOCK_UN)
+
+
+def _put_for_a_second(node):
+    words = [BUILDDIR / "tests/bench/rpcload", "put", f"{node.host}:{node.client_port}", "2", "100", "1", "1", "64"]
+    done = json.loads(subprocess.run(words, capture_output=True, check=True).stdout)
+    expect(done["errors"] == 0, f"rpcload: {done}")
+    return done["count"]
+
+
+def _live_a_busy_month(divisor, node, month, saves):
+    """The saves and locks follow the client's progress, so that all three are mixed in the change log."""
+    puts, all_puts, made = 0, 365 * DAY_SECONDS // MONTHS // divisor, [0, 0]
+    with ThreadPoolExecutor(2 * WRITERS) as pool:
+        while True:
+            part = min(puts / all_puts, 1)
+            due = [int(part * -(-total // WRITERS)) for total in (saves // MONTHS, all_puts // 60)]
+            jobs = [pool.submit(_write, node, f"{month}-{puts}", due[0] - made[0], writer) for writer in range(WRITERS)]
+            jobs += [pool.submit(_lock, node, due[1] - made[1], writer) for writer in range(WRITERS)]
+            made = due
+            puts += _put_for_a_second(node) if part < 1 else 0
+            for job in jobs:
+                job.result()
+            if part == 1:
+                return
+
+
+def _year_column(saves, live_a_month):
+    with SteadyCluster(1, starts=False, history="365d", auto_compaction_retention=BUSY_RETENTION) as cluster:
+        node = cluster[1]
+        _live_a_year(node, saves, live_a_month)
+        node.ensure_running()
+        until(lambda: _is_idle(node), 6 * LONG_SECONDS, "the node has cleaned up")
+        oldest = json.loads(node.etcfs("log", "--json", "/etc/rare").splitlines()[-1])
+        log = _timed(partial(node.etcfs, "log", "-n", 20, "/etc/d7"))
+        return {"revisions": f"{int(node.status()['revision']):,}",
+                "the oldest change in the log": oldest["time"][:10],
+                "size as `--history-bytes` counts it, MiB": f"{_counted_bytes(node) / 2**20:,.0f}",
+                "store on disk, MiB": _store_mib(node),
+                "`log` of a directory's latest edits, s": f"{log:.2f}"}
+
+
+def _is_idle(node):
+    before = running_seconds(node.daemon_pid())
+    time.sleep(IDLE_SECONDS)
+    return running_seconds(node.daemon_pid()) - before < 0.03 * IDLE_SECONDS
+
+
+def busy_year(options):
+    saves = 365 * SAVES_A_DAY[0] // options.divisor
+    columns = _year_column(saves, _save_a_month), _year_column(saves, partial(_live_a_busy_month, options.divisor))
+    table = Table(f"A year of {SAVES_A_DAY[0] // options.divisor} saves a day, on one member", "", "alone",
+                  f"beside a put every {options.divisor} s, and a lock every {options.divisor} min")
     for name in columns[0]:
         table.row(name, *(column[name] for column in columns))
