@@ -23,6 +23,12 @@ static bool compactor_keeps_files(const struct compactor *compactor, struct kv_v
 	return compactor->history_ms != 0 && kv_rules_version(view) >= KV_CLUSTER_KEPT;
 }
 
+/* COMPAT 0.8.0: it needs a change log without gaps. */
+static bool compactor_forgets(struct kv_view *view)
+{
+	return kv_rules_version(view) >= KV_CLUSTER_SAFE;
+}
+
 static uint64_t compactor_step_ms(const struct compactor *compactor)
 {
 	if (compactor->kind == REPLICA_COMPACT_BY_REVISIONS)
@@ -56,11 +62,18 @@ static int64_t compactor_by_retention(const struct compactor *compactor, struct 
 	return compactor->retention < (uint64_t)revision ? revision - (int64_t)compactor->retention : 0;
 }
 
-/* The end of the history that is only for files, as far as etcd's clients have lost it already. */
+/* Without a retention, the history of etcd's clients expires when they compact it. */
+static int64_t compactor_expired(const struct compactor *compactor, struct kv_view *view)
+{
+	int64_t compacted = compactor_has_retention(compactor) ? 0 : kv_view_etcd_compacted(view);
+	return MAX(MAX(compactor->by_retention, compactor->by_quota), compacted);
+}
+
+/* The end of the history that is only for files, as far as the leader has compacted it already. */
 static int64_t compactor_files_end(const struct compactor *compactor, struct kv_view *view)
 {
-	int64_t compacted = kv_view_etcd_compacted(view), expired = MAX(compactor->by_retention, compactor->by_quota);
-	return compactor_has_retention(compactor) ? MIN(expired, compacted) : compacted;
+	int64_t compacted = compactor_forgets(view) ? kv_view_complete_from(view) : kv_view_etcd_compacted(view);
+	return MIN(compactor_expired(compactor, view), compacted);
 }
 
 /* ---- wrong clocks ---- */
@@ -177,10 +190,14 @@ static struct compaction compactor_choose(const struct compactor *compactor, str
 {
 	int64_t revision = MAX(compactor->by_retention, compactor->by_quota);
 	if (compactor_keeps_files(compactor, view)) {
-		if (revision > MAX(kv_view_etcd_compacted(view), 1))
-			return (struct compaction){.revision = revision, .keeps_files = true};
-		revision = MIN(MAX(compactor->by_age, compactor->meter.excess), compactor_files_end(compactor, view));
+		int64_t expired = compactor_expired(compactor, view), files_end = compactor_files_end(compactor, view);
+		if (expired > MAX(files_end, 1))
+			return (struct compaction){
+			    .revision = expired, .keeps_files = true, .forgets = compactor_forgets(view)};
+		revision = MIN(MAX(compactor->by_age, compactor->meter.excess), files_end);
 	}
+	if (kv_compaction_end(view, revision, &revision) != ERR_OK)
+		revision = 0; /* the error was logged */
 	return (struct compaction){.revision = revision > MAX(kv_view_compacted(view), 1) ? revision : 0};
 }
 

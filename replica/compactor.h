@@ -8,9 +8,10 @@
  *         --history and           --auto-compaction-retention,
  *         --history-bytes         or less at twice the quota
  *
- * The leader compacts up to `expired` as an etcd client would, so files keep their history (store/kv.h). A full
- * compaction follows when the part before `expired` gets too old or too large, and never goes beyond `expired`. Without
- * --history, and below KV_CLUSTER_KEPT, there is only a full compaction up to `expired`.
+ * The leader compacts up to `expired` as an etcd client would, so files keep their history, and has the fleeting
+ * changes forgotten (store/kv.h). A full compaction follows when the part before `expired` gets too old or too large,
+ * and never goes beyond `expired`. Without --history, and below KV_CLUSTER_KEPT, there is only a full compaction up to
+ * `expired`.
  *
  * Source: etcd v3compactor (periodic.go, revision.go).
  */
@@ -37,7 +38,7 @@ enum {
 
 struct compaction {
 	int64_t revision; /* 0: nothing to do now */
-	bool keeps_files;
+	bool keeps_files, forgets;
 };
 
 struct compactor {

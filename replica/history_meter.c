@@ -71,10 +71,18 @@ static void meter_count(struct history_meter *meter, struct kv_view *view, int64
 		struct kv_change change = {0};
 		struct kv_change_size size = {0};
 		enum err err = kv_changes_from(changes, meter->measured + 1, &change);
+		if (err == ERR_OK && change.revision > until) { /* `until` is in a gap */
+			meter->measured = until;
+			break;
+		}
+		const int64_t revision = err == ERR_OK ? change.revision : meter->measured + 1;
 		const struct replica_writer writer = {change.proposer, change.author.is_known, change.author.uid};
-		if (err == ERR_OK)
+		if (err == ERR_OK && !change.is_fleeting)
 			err = kv_changes_measure(changes, &change, &size);
-		meter_add(meter, meter->measured + 1, writer, bytes_of_change(size));
+		if (change.is_fleeting)
+			meter->measured = revision;
+		else
+			meter_add(meter, revision, writer, bytes_of_change(size));
 		if (size.file_bytes != 0)
 			meter->file_replaced = meter->measured;
 		events += err == ERR_OK ? MAX(change.event_count, 1) : METER_STEP_EVENTS;
@@ -84,10 +92,7 @@ static void meter_count(struct history_meter *meter, struct kv_view *view, int64
 
 void history_meter_step(struct history_meter *meter, struct kv_view *view, int64_t until)
 {
-	/* Older changes cannot fit however small they are, so a busy client does not outrun the meter. */
-	int64_t too_many = until - (int64_t)(meter->bytes_max / METER_CHANGE_BYTES_MIN);
-	meter->excess = MAX(meter->excess, too_many);
-	meter_skip(meter, MAX(MAX(kv_view_compacted(view), 1), too_many));
+	meter_skip(meter, MAX(kv_view_compacted(view), 1));
 	meter_count(meter, view, until, meter_all_bytes);
 }
 

@@ -26,6 +26,7 @@ libstore_a_SOURCES = \
 	store/mirror.c store/mirror.h \
 	store/snapshot.c \
 	store/store.c store/store.h \
+	store/permissions.h \
 	store/users.h \
 	store/weight.h \
 	store/auth/accounts.c store/auth/accounts.h \
@@ -55,6 +56,7 @@ libstore_a_SOURCES = \
 	store/mvcc/edit.c store/mvcc/edit.h \
 	store/mvcc/erase.c store/mvcc/erase.h \
 	store/mvcc/find.c \
+	store/mvcc/forget.c store/mvcc/forget.h \
 	store/mvcc/history.c \
 	store/mvcc/keeper.c store/mvcc/keeper.h \
 	store/mvcc/link.c store/mvcc/link.h \

@@ -101,9 +101,9 @@ static enum err details_find_source(const struct details_source *source, Etcfs__
 	struct kv_changes *log = kv_changes_open(source->view);
 	enum err err = kv_changes_from(log, record.create_revision, &creation);
 	struct note note;
-	if (err == ERR_OK && creation.proposer == rename->proposer && creation.author.uid == rename->author.uid &&
-	    creation.login.uid == rename->login.uid && note_decode(creation.note, &note) == ERR_OK &&
-	    note.kind != NOTE_RENAME) {
+	if (err == ERR_OK && creation.revision == record.create_revision && creation.proposer == rename->proposer &&
+	    creation.author.uid == rename->author.uid && creation.login.uid == rename->login.uid &&
+	    note_decode(creation.note, &note) == ERR_OK && note.kind != NOTE_RENAME) {
 		operation->source_revision = creation.revision;
 		operation->source_time_ns = creation.time_ns;
 	}

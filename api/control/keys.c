@@ -72,6 +72,16 @@ static enum err get_check_past(struct rpc_call *call, struct kv_view *view, stru
 	return knows ? ERR_OK : rpc_refuse(call, "read", key);
 }
 
+/* Beyond the retention, the history does not know when a key of etcd's clients existed. */
+static bool get_is_forgotten(struct kv_view *view, struct bytes key, int64_t revision, struct arena *arena)
+{
+	struct kv_record now;
+	if (revision <= 0 || revision >= kv_view_forgotten(view))
+		return false;
+	return kv_is_transient(view,
+	                       kv_look(view, key, arena, &now) == ERR_OK ? &now : &(struct kv_record){.key = key});
+}
+
 enum err control_get(struct rpc_call *call, struct kv_view *view, void *answer)
 {
 	const Etcfs__Control__GetRequest *request = (const Etcfs__Control__GetRequest *)call->request;
@@ -93,7 +103,8 @@ enum err control_get(struct rpc_call *call, struct kv_view *view, void *answer)
 		judged = get_check_past(call, view, key, revision);
 	if (judged != ERR_OK)
 		return judged;
-	if (err == ERR_OK && record.is_gone)
+	if (err == ERR_OK ? record.is_gone
+	                  : err == ERR_NOT_FOUND && get_is_forgotten(view, key, revision, &call->arena))
 		return control_too_old(call, key, revision);
 	if (err == ERR_OK)
 		err = kv_content(view, &call->arena, &record);

@@ -409,14 +409,16 @@ static void events_window_open(struct events *events, const struct events_watch 
 	struct events_watch *watch, *following;
 	arena_init(&window->arena);
 	window->view = kv_view_open(replica_kv(events->replica));
-	window->log = first->is_of_files ? kv_changes_open(window->view) : kv_changes_open_as_etcd(window->view);
+	window->log = !first->is_of_files ? kv_changes_open_as_etcd(window->view)
+	              : first->skips_gaps ? kv_changes_open(window->view)
+	                                  : kv_changes_open_complete(window->view);
 	window->until = from - 1;
 	window->last = events->revision;
 	events->window = window;
 	for (watch = TAILQ_FIRST(&events->in[EVENTS_BEHIND]); watch != NULL; watch = following) {
 		following = TAILQ_NEXT(watch, alike);
 		if (watch->next_revision >= from && watch->next_revision < from + EVENTS_TURN_CHANGES &&
-		    watch->is_of_files == first->is_of_files)
+		    watch->is_of_files == first->is_of_files && watch->skips_gaps == first->skips_gaps)
 			events_move(events, watch, EVENTS_READING);
 	}
 }
@@ -450,20 +452,27 @@ static enum err events_window_enter(struct events_window *window)
 	}
 	if (err != ERR_OK)
 		return err;
+	window->names_taken++;
+	if (change->event_count == 0) { /* it is forgotten */
+		window->until = change->revision;
+		return ERR_OK;
+	}
 	change->note = change->message = change->author.name = BYTES_NONE;
 	window->count++;
 	window->is_inside = true;
 	window->at = 0;
-	window->names_taken++;
 	return ERR_OK;
 }
 
-/* An observer's history begins with the last change of its profile. The keys that came and went then have no events. */
+/* An observer's history begins with the last change of its profile. The keys that came and went then have no events.
+ * Neither has what a restore took back. */
 static bool events_window_lacks_events(const struct events *events, const struct kv_event *event)
 {
+	if (!replica_is_observer(events->replica))
+		return event->record.mod_revision > events->window->until + 1 &&
+		       bytes_equal(event->record.key, KV_RESTORED_KEY);
 	return event->record.mod_revision == kv_view_compacted(events->window->view) &&
-	       bytes_have_prefix(event->record.key, BYTES_LITERAL(PROFILE_PREFIX)) &&
-	       replica_is_observer(events->replica);
+	       bytes_have_prefix(event->record.key, BYTES_LITERAL(PROFILE_PREFIX));
 }
 
 /* Reads one event. Looks up its record only if a watch holds its key. */
@@ -540,7 +549,9 @@ static void events_window_fail(struct events *events, enum err err)
 {
 	struct events_watch *first = TAILQ_FIRST(&events->in[EVENTS_READING]), *watch;
 	struct kv_view *view = events->window->view;
-	int64_t compacted = first->is_of_files ? kv_view_compacted(view) : kv_view_etcd_compacted(view);
+	int64_t compacted = first->is_of_files ? kv_view_complete_from(view) : kv_view_etcd_compacted(view);
+	if (first->skips_gaps && first->next_revision < kv_view_compacted(view))
+		compacted = kv_view_compacted(view);
 	while ((watch = TAILQ_LAST(&events->in[EVENTS_READING], events_list)) != first)
 		events_move(events, watch, EVENTS_BEHIND);
 	events_window_close(events);

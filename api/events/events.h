@@ -59,6 +59,7 @@ struct events_watch {
 	bool takes_pieces; /* accepts a large change in several batches */
 	bool wants_prev;
 	bool is_of_files; /* a client's compaction does not end it, but values can be gone (kv_record.is_gone) */
+	bool skips_gaps;  /* with is_of_files: neither do forgotten changes, which it then misses */
 	/* ERR_BUSY: the watch took nothing, and gets the same batch again after events_resume(). Otherwise ERR_OK. May
 	 * add and remove any watch. */
 	enum err (*changed)(struct events_watch *watch, const struct events_batch *batch);

@@ -242,7 +242,8 @@ static enum cli_exit backup_probe(const struct invocation *invocation, struct ar
 static enum cli_exit backup_fetch_file(const struct invocation *invocation, struct target *target, struct arena *arena)
 {
 	const Etcfs__Control__BackupRequest request = {.base = PROTO_BASE(etcfs__control__backup_request),
-	                                               .history = invocation->history,
+	                                               .history =
+	                                                   invocation->history || !invocation->is_named[OPT_HISTORY],
 	                                               .etcd = invocation->etcd,
 	                                               .bare = invocation->bare,
 	                                               /* COMPAT 0.8.0: see control.proto. */

@@ -101,11 +101,10 @@ static void recover_tell_loss(const struct recovery *recovery, bool is_answered)
 		printf(
 		    "This member may have missed changes after revision %" PRId64
 		    ". They will be lost, including any revocations\n"
-		    "of users, keys and certificates. Synced files that differ will be put on hold on every machine.\n"
-		    "The history will be moved to a backup file.\n",
+		    "of users, keys and certificates. Synced files that differ will be put on hold on every machine.\n",
 		    recovery->before->revision);
 	else
-		printf("This member has every acknowledged change%s.\nAll files and their history will be kept.\n",
+		printf("This member has every acknowledged change%s.\nAll files will be kept.\n",
 		       is_answered ? "" : ", unless its disk was ever restored from a snapshot");
 	printf("Programs that have files open on the mount will have to be restarted.\n");
 }
@@ -116,9 +115,8 @@ static bool recover_ask_rolled_back(struct recovery *recovery)
 {
 	char answer[64];
 	fflush(stdout);
-	fputs("A disk that was restored from a snapshot or a backup may lack changes, so 'yes' moves the history to a\n"
-	      "file, and holds the synced files that differ. A restore does not count if this machine has caught up\n"
-	      "with the other one since.\n",
+	fputs("A disk that was restored from a snapshot or a backup may lack changes, so 'yes' holds the synced\n"
+	      "files that differ. A restore does not count if this machine has caught up with the other one since.\n",
 	      stderr);
 	do {
 		fputs("Was this machine's disk rolled back? [yes/no] ", stderr);
@@ -327,8 +325,8 @@ const struct command cmd_recover = {
             "first. The old state is kept in the data directory, and the mount is mounted again.\n"
             "\n"
             "One of two voters has every acknowledged change, unless its disk was restored from a snapshot.\n"
-            "It keeps the history, and sync publishes its waiting edits. Any other survivor may have missed\n"
-            "changes, so sync holds the files that differ, and the history is moved to a backup file.\n"
+            "Sync then publishes its waiting edits. Any other survivor may have missed changes, so sync holds\n"
+            "the files that differ.\n"
             "Scripts must pass --yes, and on one of two voters also --rolled-back.\n"
             "\n"
             "Examples\n"

@@ -130,7 +130,7 @@ OPTION(OPT_RESTORE_LOCAL, .name = "--local", FIELD(local),
 OPTION(OPT_WITH, .name = "--with", .argument = "FILE", .type = ARG_LOCAL_FILE, FIELD(with),
        .help = "compare with this backup instead of the cluster")
 OPTION(OPT_HISTORY, .name = "--history", FIELD(history),
-       .help = "include the history of older revisions")
+       .help = "include the history (the default); --history=false saves only the current files")
 OPTION(OPT_ETCD, .name = "--etcd", FIELD(etcd),
        .help = "write an etcd snapshot, for etcdutl")
 OPTION(OPT_BARE, .name = "--bare", FIELD(bare),

@@ -352,7 +352,18 @@ static const char *export_explain_start(const struct git_export *export, struct 
 	                    export->position.revision, export->tip.revision);
 }
 
-/* Begins at the oldest revision that the node has. */
+/* Whether the last commit's revision is now in a gap of the same history: it was forgotten, or lost before a restore.
+ * The node then reports the time of an earlier change, while another cluster would have a later one. */
+static bool export_tip_is_in_gap(struct git_export *export, struct arena *arena)
+{
+	const Etcfs__Control__TreeResponse *page;
+	const char *when = arena_format(arena, "%" PRId64, export->tip.revision);
+	return export->tip.revision != 0 && export->tip.revision <= export->newest.revision &&
+	       export_look(&export->invocation, export->path, when, arena, &page) == ERR_OK &&
+	       strcmp(git_position_of(page->revision, page->time).time, export->tip.time) < 0;
+}
+
+/* Begins at the oldest revision that the node has, unless the repository already has the changes up to a gap. */
 static enum err export_start_over(struct git_export *export)
 {
 	__attribute__((cleanup(git_commit_fini))) struct git_commit commit = {.stream = export->repository.stream};
@@ -361,6 +372,8 @@ static enum err export_start_over(struct git_export *export)
 	Etcfs__Control__TreeResponse tree;
 	TRY(client_try(&export->invocation, "status", &request.base, &commit.arena, &status));
 	int64_t revision = status->compacted_revision > 1 ? status->compacted_revision : 1;
+	if (export_tip_is_in_gap(export, &commit.arena))
+		revision = export->tip.revision;
 	TRY(export_list(export, revision, &commit.arena, &tree));
 	for (size_t at = 0; at < tree.n_entries; at++)
 		TRY(export_add_file(export, &commit, tree.entries[at], revision));

@@ -147,6 +147,7 @@ static enum cli_exit watch_run(const struct invocation *invocation, Etcfs__Contr
 	struct client client;
 	enum cli_exit status;
 	int64_t revision = 0;
+	request->skips_gaps = request->start_revision != 0;
 	uint64_t begin_until_ms = clock_steady_ms() + WATCH_BEGIN_MS;
 	do {
 		status = client_open(invocation, arena, &client);

@@ -49,7 +49,7 @@ static enum err missed_follow_all(struct fs *fs, struct kv_view *view, struct kv
 
 enum err follow_missed(struct fs *fs, struct kv_view *view)
 {
-	if (node_table_revision(fs->nodes) < kv_view_compacted(view))
+	if (node_table_revision(fs->nodes) < kv_view_complete_from(view))
 		return ERR_COMPACTED;
 	struct kv_changes *history = kv_changes_open(view);
 	enum err err = missed_follow_all(fs, view, history);

@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/queue.h>
 #include <unistd.h>
 
@@ -201,6 +202,25 @@ static enum err audit_add(struct audit *audit, struct kv_view *view, struct kv_c
 	return ERR_OK;
 }
 
+/* Says that the changes between the two revisions are gone. Returns the last of them. */
+static int64_t audit_put_gap(struct audit *audit, int64_t last, int64_t next)
+{
+	audit_put(audit, &(struct line){.mark = {next - 1, audit->cluster},
+	                                .time_ns = clock_wall_ns(),
+	                                .node = audit->options.node,
+	                                .compacted_from = last + 1});
+	return next - 1;
+}
+
+/* The next change that is not forgotten. */
+static enum err audit_next_change(struct kv_changes *log, int64_t last, struct kv_change *ret_change)
+{
+	enum err err = kv_changes_from(log, last + 1, ret_change);
+	while (err == ERR_OK && ret_change->event_count == 0)
+		err = kv_changes_from(log, ret_change->revision + 1, ret_change);
+	return err;
+}
+
 /* Writes what the view shows after the last written revision: up to AUDIT_TURN_BYTES, or one entry of the journal. */
 static enum err audit_write_changes(struct audit *audit, struct kv_view *view, struct kv_changes *log, bool *ret_more)
 {
@@ -208,15 +228,14 @@ static enum err audit_write_changes(struct audit *audit, struct kv_view *view, s
 	size_t size_max = audit_has_journal(audit) ? 1 : AUDIT_TURN_BYTES;
 	struct kv_change change;
 	enum err err = ERR_OK;
-	if (last + 1 < oldest) {
-		audit_put(audit, &(struct line){.mark = {oldest - 1, audit->cluster},
-		                                .time_ns = clock_wall_ns(),
-		                                .node = audit->options.node,
-		                                .compacted_from = last + 1});
-		last = oldest - 1;
-	}
+	if (last + 1 < oldest)
+		last = audit_put_gap(audit, last, oldest);
 	while (err == ERR_OK && audit->lines.size < size_max) {
-		err = kv_changes_from(log, last + 1, &change);
+		err = audit_next_change(log, last, &change);
+		if (err == ERR_OK && last + 1 < MIN(change.revision, kv_view_forgotten(view))) {
+			last = audit_put_gap(audit, last, change.revision);
+			continue;
+		}
 		if (err == ERR_OK)
 			err = audit_add(audit, view, log, &change);
 		if (err == ERR_OK)

@@ -58,7 +58,7 @@ void keys_sort(struct keys *keys)
 static enum err keys_collect(struct kv_view *view, struct keys_walk *walk, struct arena *arena, struct keys *ret_keys)
 {
 	struct keys keys = {0};
-	struct kv_changes *log = kv_changes_open(view);
+	struct kv_changes *log = kv_changes_open_complete(view);
 	struct kv_change change = {.revision = walk->from - 1};
 	enum err err = ERR_OK;
 	while (err == ERR_OK) {

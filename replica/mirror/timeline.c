@@ -180,7 +180,7 @@ static void timeline_load(struct timeline *timeline, int64_t store_revision)
 void timeline_review(struct timeline *timeline, struct kv_view *view)
 {
 	timeline_extend(timeline, view);
-	if (timeline->saved_revision < MIN(kv_view_compacted(view), timeline_last(timeline).revision))
+	if (timeline->saved_revision < MIN(kv_view_complete_from(view), timeline_last(timeline).revision))
 		timeline_save(timeline);
 }
 

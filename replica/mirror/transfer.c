@@ -228,7 +228,7 @@ static enum err transfer_step_records(struct transfer *transfer, struct buffer *
 static enum err transfer_begin_change(struct transfer *transfer)
 {
 	if (transfer->changes == NULL)
-		transfer->changes = kv_changes_open(transfer->view);
+		transfer->changes = kv_changes_open_complete(transfer->view);
 	transfer->sent_count = transfer->inside_count = 0;
 	enum err err = transfer->reached.revision == transfer->last_revision
 	                   ? ERR_NOT_FOUND
@@ -413,7 +413,7 @@ static enum err transfer_plan(struct transfer *transfer)
 	if (is_related && (from->features & MIRROR_COPIES_RUNS) != 0)
 		transfer->known_revision = from->revision;
 	if (is_related && from->revision >= transfer->filter.profile.revision &&
-	    from->revision >= transfer->marks.compacted)
+	    from->revision >= MAX(transfer->marks.compacted, kv_view_forgotten(transfer->view)))
 		return ERR_OK;
 	/* After an upgrade, the conversion changes permissions without events. */
 	return kv_converted(transfer->view, &converted) == ERR_OK ? ERR_BUSY : transfer_begin_snapshot(transfer);

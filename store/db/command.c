@@ -331,6 +331,7 @@ static enum err body_pack(const struct kv_command *command, struct arena *arena,
 		message->body_case = STORE__COMMAND__BODY_COMPACT;
 		message->compact = command->compact.revision;
 		message->erases = command->compact.erases;
+		message->forgets = command->compact.forgets;
 		return ERR_OK;
 	case KV_COMMAND_SESSION:
 		message->body_case = STORE__COMMAND__BODY_SESSION_OPEN;
@@ -598,6 +599,7 @@ static enum err body_unpack(const Store__Command *message, struct arena *arena, 
 		ret_command->kind = KV_COMMAND_COMPACT;
 		ret_command->compact.revision = message->compact;
 		ret_command->compact.erases = message->erases;
+		ret_command->compact.forgets = message->forgets;
 		return ERR_OK;
 	case STORE__COMMAND__BODY_SESSION_OPEN:
 		ret_command->kind = KV_COMMAND_SESSION;

@@ -189,6 +189,11 @@ struct bytes layout_swept(void)
 	return BYTES_LITERAL("W");
 }
 
+struct bytes layout_forgotten(void)
+{
+	return BYTES_LITERAL("G");
+}
+
 struct bytes layout_thinned(void)
 {
 	return BYTES_LITERAL("T");
@@ -242,6 +247,11 @@ struct bytes layout_all_removed(void)
 struct bytes layout_removed(uint64_t member, struct arena *arena)
 {
 	return layout_numbered('r', member, BYTES_NONE, arena);
+}
+
+struct bytes layout_member_name(uint64_t member, struct arena *arena)
+{
+	return layout_numbered('B', member, BYTES_NONE, arena);
 }
 
 struct bytes layout_leases(void)

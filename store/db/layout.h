@@ -51,8 +51,9 @@ struct bytes layout_tree_children(struct bytes prefix, struct arena *arena);
 /* Rows of meta. */
 struct bytes layout_state(void);
 struct bytes layout_config(void);
-/* How far this node has come with store/mvcc/sweep.c, store/mvcc/thin.c and store/mvcc/erase.c; not replicated. */
+/* How far this node has come with sweep.c, forget.c, thin.c and erase.c in store/mvcc/; not replicated. */
 struct bytes layout_swept(void);
+struct bytes layout_forgotten(void);
 struct bytes layout_thinned(void);
 struct bytes layout_erased(void);
 struct bytes layout_converting(void);
@@ -60,6 +61,8 @@ struct bytes layout_session(uint64_t session, struct arena *arena);
 struct bytes layout_outcomes(uint64_t index, struct arena *arena);
 struct bytes layout_member(uint64_t member, struct arena *arena);
 struct bytes layout_removed(uint64_t member, struct arena *arena); /* a former member */
+/* Only in a backup: the name of a member that the history may mention. It sorts right after the state. */
+struct bytes layout_member_name(uint64_t member, struct arena *arena);
 struct bytes layout_lease(int64_t lease, struct arena *arena);
 struct bytes layout_leases(void);
 struct bytes layout_attached(int64_t lease, struct bytes key, struct arena *arena);

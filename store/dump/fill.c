@@ -49,7 +49,7 @@ enum err fill_open(const struct load_options *options, int64_t compacted, struct
 	state->index = state->term = 1;
 	state->time_ns = options->now_ns;
 	if (compacted > 1 && compacted <= FOUNDING_REVISION_MAX)
-		founding_raise(&fill->founding, compacted);
+		founding_raise(&fill->founding, compacted, false);
 	else if (compacted == 1)
 		state->compacted = 1;
 	*ret_fill = fill;
@@ -205,7 +205,7 @@ static enum err fill_skip(struct fill *fill, int64_t revision)
 	if (revision > FOUNDING_REVISION_MAX)
 		return ERR_CORRUPT;
 	if (revision - state->revision > GAP_MAX)
-		founding_raise(&fill->founding, revision);
+		founding_raise(&fill->founding, revision, false);
 	while (err == ERR_OK && state->revision < revision) {
 		founding_put_change(&fill->founding, ++state->revision);
 		err = fill_settle(fill);
@@ -295,7 +295,7 @@ static enum err fill_end(struct fill *fill, int64_t revision)
 		return fill_skip(fill, revision);
 	if (revision > FOUNDING_REVISION_MAX)
 		return ERR_CORRUPT;
-	founding_raise(&fill->founding, load_first_revision(revision, 0, fill->now_ns));
+	founding_raise(&fill->founding, load_first_revision(revision, 0, fill->now_ns), false);
 	return ERR_OK;
 }
 

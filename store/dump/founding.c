@@ -161,7 +161,7 @@ void founding_put_nothing(struct batch *batch, struct kv_change change)
 {
 	const struct kv_event event = {
 	    .type = KV_EVENT_DELETE,
-	    .record = {.key = FOUNDING_NOTHING},
+	    .record = {.key = KV_RESTORED_KEY},
 	    .told = batch->state.version >= KV_CLUSTER_FOLDERS ? KV_TOLD_NOTHING : KV_TOLD_ALL,
 	};
 	change.events = &event;
@@ -179,10 +179,14 @@ void founding_put_change(struct founding *founding, int64_t revision)
 	                                                          .proposer = founding->member.id});
 }
 
-void founding_raise(struct founding *founding, int64_t revision)
+void founding_raise(struct founding *founding, int64_t revision, bool keeps_history)
 {
 	struct state *state = &founding->batch.state;
-	state->revision = state->compacted = revision;
+	state->revision = revision;
+	if (keeps_history)
+		state->client_compacted = state->forgotten = revision;
+	else
+		state->compacted = revision;
 	founding_put_change(founding, revision);
 }
 

@@ -12,8 +12,6 @@
 
 /* The numbers of contents have the revision, and some of their bits are taken: store/mvcc/content.c. */
 #define FOUNDING_REVISION_MAX (INT64_C(1) << 41)
-/* Nobody reads or writes this key. Changes that change nothing delete it, and it has no record. */
-#define FOUNDING_NOTHING BYTES_LITERAL("\0etcfs.restored")
 
 struct founding {
 	char *directory, *unfinished; /* the names of the directory, at the end and until then */
@@ -42,8 +40,8 @@ void founding_put_change(struct founding *founding, int64_t revision);
 /* The same two for any batch. */
 enum err founding_write_batch(struct batch *batch) MUST_USE;
 void founding_put_nothing(struct batch *batch, struct kv_change change);
-/* Raises the state's revision. Everything up to there counts as compacted. */
-void founding_raise(struct founding *founding, int64_t revision);
+/* Raises the state's revision. Everything up to there counts as compacted, or, if the history stays, as forgotten. */
+void founding_raise(struct founding *founding, int64_t revision, bool keeps_history);
 /* Is this record a lock of one of the old cluster's nodes? Then its lease ends with founding_finish(). */
 void founding_note_lock(struct founding *founding, const struct kv_record *record);
 /* Releases the locks, adds the member and its configuration, makes everything durable, and gives the directory its

@@ -13,6 +13,7 @@
 #include "store/dump/founding.h"
 #include "store/dump/proof.h"
 #include "store/txn/convert.h"
+#include "store/txn/member.h"
 #include "store/txn/raise.h"
 #include "store/weight.h"
 
@@ -33,6 +34,8 @@ struct leases {
 struct load {
 	struct founding founding;
 	enum load_revisions revisions;
+	bool keeps_history;
+	bool knows_former; /* the options have listed the old cluster's members */
 	int64_t now_ns;
 	bool resets_time; /* see load_has_future_time() */
 	unsigned version_min;
@@ -63,11 +66,13 @@ enum err load_open(const struct load_options *options, struct load **ret_load)
 		return err;
 	}
 	load->revisions = options->revisions;
+	load->keeps_history = !options->drops_history;
+	load->knows_former = options->former.count != 0;
 	load->now_ns = options->now_ns;
 	load->version_min = options->version_min;
 	buffer_init(&load->encoded, SIZE_MAX);
 	buffer_init(&load->last, 4 * LIMIT_KEY_BYTES); /* in `past`, each byte can take two */
-	proof_init(&load->proof, -1);
+	proof_init(&load->proof);
 	arena_init(&load->arena);
 	*ret_load = load;
 	return ERR_OK;
@@ -117,12 +122,12 @@ static bool state_is_sound(const struct state *state)
 	       state->compacted <= state->revision && state->time_ns >= 0 && state->index < NUMBER_MAX &&
 	       state->term < NUMBER_MAX && state->next_id >= state_first().next_id && state->next_id < NUMBER_MAX &&
 	       state->users_revision >= 1 && state->client_compacted >= -1 &&
-	       state->client_compacted <= state->revision;
+	       state->client_compacted <= state->revision && state->forgotten >= -1 &&
+	       state->forgotten <= state->client_compacted;
 }
 
-/* The alarms are left out. Keys are counted again. */
-/* Commit times never go back, so those from a wrong clock would stay in the future for good. A restore that drops the
- * history can begin again at the present, unless this machine's clock is obviously unset. */
+/* Commit times never go back, so those from a wrong clock would stay in the future for good. A restore after a loss
+ * drops such a history, and begins again at the present, unless this machine's clock is obviously unset. */
 static bool load_has_future_time(const struct load *load, const struct state *state)
 {
 	return load->revisions == LOAD_REVISIONS_ABOVE && load->now_ns / (int64_t)CLOCK_NS_PER_MS > LOAD_EPOCH_MS &&
@@ -137,6 +142,16 @@ static enum err load_put_encoded(struct load *load, enum family family, struct b
 	return err;
 }
 
+/* After a loss, the history ends with a gap, which needs KV_CLUSTER_SAFE. */
+static bool load_keeps_history(const struct load *load, const struct state *state)
+{
+	if (load->revisions == LOAD_REVISIONS_KEPT)
+		return true;
+	return load->keeps_history && state->compacted < state->revision && !load->resets_time &&
+	       MAX((unsigned)state->version, load->version_min) >= KV_CLUSTER_SAFE;
+}
+
+/* The alarms are left out. Keys are counted again. */
 static enum err load_first(struct load *load, const struct dump_row *row)
 {
 	struct state state;
@@ -147,17 +162,18 @@ static enum err load_first(struct load *load, const struct dump_row *row)
 		err = ERR_CORRUPT;
 	if (err != ERR_OK)
 		return err;
-	if (load->revisions == LOAD_REVISIONS_ABOVE)
+	load->resets_time = load_has_future_time(load, &state);
+	load->keeps_history = load_keeps_history(load, &state);
+	if (!load->keeps_history)
 		state.compacted = state.revision;
 	state.limit_bytes = INT64_MAX;
 	state.stops = 0;
 	state.erase_index = 0;
 	state.keys = state.value_bytes = 0;
 	*load_state(load) = state;
-	load->proof.compacted = state.compacted;
-	load->next_change = state.compacted > 2 ? state.compacted : 2;
+	load->proof.state = state;
+	load->next_change = state_first_change(&state);
 	load->has_state = true;
-	load->resets_time = load_has_future_time(load, &state);
 	return ERR_OK;
 }
 
@@ -229,6 +245,18 @@ static enum err load_common(struct load *load, const struct dump_row *row)
 	return err;
 }
 
+/* The log shows on which machine a change was made, so the old members stay as removed ones. */
+static enum err load_named(struct load *load, const struct dump_row *row)
+{
+	const struct kv_member member = {
+	    .id = layout_number(row->key), .name = arena_dup_string(&load->arena, row->value), .peer_urls = ""};
+	if (member.id == 0 || row->value.size > LIMIT_MEMBER_STRING_BYTES)
+		return ERR_CORRUPT;
+	if (load->keeps_history && !load->knows_former && member.id != load->founding.member.id)
+		member_remember(&load->founding.batch, &member);
+	return ERR_OK;
+}
+
 /* The member gets its own session when the store is finished. Members that only read come with the options. */
 static enum err load_meta(struct load *load, const struct dump_row *row)
 {
@@ -243,6 +271,8 @@ static enum err load_meta(struct load *load, const struct dump_row *row)
 	struct bytes letter = bytes_of(row->key.data, 1);
 	if (dump_kind(row) == DUMP_READER)
 		return dump_read_reader(row, &load->arena, &(struct kv_member){0});
+	if (bytes_equal(row->key, layout_member_name(layout_number(row->key), &load->arena)))
+		return load_named(load, row);
 	if (bytes_equal(row->key, layout_converting()))
 		err = convert_check(row->value);
 	else if (bytes_equal(letter, BYTES_LITERAL("n")))
@@ -266,7 +296,8 @@ static bool record_is_sound(const struct state *state, const struct kv_record *r
 	       record->mod_revision <= state->revision && record->version >= 1 && record->time_ns >= 0 &&
 	       (!record->is_hidden || layout_is_directory(record->key)) &&
 	       (record->content == 0 || state->version >= KV_CLUSTER_FOLDERS) &&
-	       (!record->is_gone || state->version >= KV_CLUSTER_KEPT);
+	       (!record->is_gone || state->version >= KV_CLUSTER_KEPT) &&
+	       (!(record->is_fleeting || record->is_ended) || state->version >= KV_CLUSTER_SAFE);
 }
 
 static enum err load_attach(struct load *load, const struct kv_record *record)
@@ -285,7 +316,7 @@ static enum err load_record(struct load *load, const struct dump_row *row)
 	struct state *state = load_state(load);
 	struct kv_record record;
 	enum err err = dump_read_record(row, &record);
-	if (err != ERR_OK || !record_is_sound(state, &record))
+	if (err != ERR_OK || !record_is_sound(state, &record) || record.is_ended)
 		return ERR_CORRUPT;
 	proof_add_record(&load->proof, &record);
 	state->keys += !record.is_hidden;
@@ -306,7 +337,7 @@ static enum err load_content(struct load *load, const struct dump_row *row)
 	bool is_wanted = false;
 	uint64_t number = layout_content_number(row->key);
 	enum err err = number != 0 ? proof_add_content(&load->proof, number, row->value, &is_wanted) : ERR_CORRUPT;
-	if (err != ERR_OK || (!is_wanted && load->revisions == LOAD_REVISIONS_ABOVE))
+	if (err != ERR_OK || (!is_wanted && !load->keeps_history))
 		return err;
 	return founding_put(&load->founding, FAMILY_CHANGES, row->key, row->value);
 }
@@ -353,36 +384,38 @@ static enum err load_past(struct load *load, const struct dump_row *row)
 	return founding_put(&load->founding, FAMILY_PAST, row->key, row->value);
 }
 
-static enum err load_event(struct load *load, int64_t revision, const struct kv_event *event)
+static enum err load_event(struct load *load, int64_t revision, bool is_fleeting, const struct kv_event *event)
 {
 	const struct kv_record *prev = &event->prev;
 	if (event->record.key.size == 0 || event->record.key.size > LIMIT_KEY_BYTES)
 		return ERR_CORRUPT;
 	if (event->carries_prev && (prev->mod_revision >= revision || !record_is_sound(load_state(load), prev)))
 		return ERR_CORRUPT;
-	bool is_nothing = event->told == KV_TOLD_NOTHING && bytes_equal(event->record.key, FOUNDING_NOTHING);
-	if (is_nothing || revision <= load->proof.compacted)
+	bool is_nothing = event->told == KV_TOLD_NOTHING && bytes_equal(event->record.key, KV_RESTORED_KEY);
+	if (is_nothing || !proof_covers(&load->proof, is_fleeting, revision))
 		return ERR_OK;
 	return proof_add_event(&load->proof, revision, event);
 }
 
-/* From the compacted revision on, each revision has a change, and time does not go back. */
+/* The compacted revision has a change, and so has each one from the forgotten revision on. Time does not go back. */
 static enum err load_change(struct load *load, const struct dump_row *row)
 {
 	struct kv_change change;
 	struct bytes drops;
 	int64_t revision = layout_change_revision(row->key);
 	enum err err = row_change_decode(row->value, &load->arena, &change, &drops);
-	if (err != ERR_OK || revision < 1 || revision > load->next_change)
+	bool may_skip = load->next_change > state_first_change(load_state(load));
+	if (err != ERR_OK || revision < 1 ||
+	    revision > MAX(load->next_change, may_skip ? load_state(load)->forgotten : 0))
 		return ERR_CORRUPT;
-	if (revision == load->next_change) {
+	if (revision >= load->next_change) {
 		if (change.time_ns < load->change_time_ns)
 			return ERR_CORRUPT;
-		load->next_change++;
+		load->next_change = revision + 1;
 		load->change_time_ns = change.time_ns;
 	}
 	for (size_t i = 0; i < change.event_count && err == ERR_OK; i++)
-		err = load_event(load, revision, &change.events[i]);
+		err = load_event(load, revision, change.is_fleeting, &change.events[i]);
 	return err == ERR_OK ? founding_put(&load->founding, FAMILY_CHANGES, row->key, row->value) : err;
 }
 
@@ -390,7 +423,6 @@ static enum err load_change(struct load *load, const struct dump_row *row)
 
 static enum err load_part(struct load *load, const struct dump_row *row)
 {
-	bool keeps = load->revisions == LOAD_REVISIONS_KEPT;
 	switch (row->part) {
 	case DUMP_STATE:
 		return load_meta(load, row);
@@ -401,9 +433,9 @@ static enum err load_part(struct load *load, const struct dump_row *row)
 	case DUMP_DIRECTORIES:
 		return load_directory(load, row);
 	case DUMP_PAST:
-		return keeps ? load_past(load, row) : ERR_OK;
+		return load->keeps_history ? load_past(load, row) : ERR_OK;
 	case DUMP_CHANGES:
-		return keeps ? load_change(load, row) : ERR_OK;
+		return load->keeps_history ? load_change(load, row) : ERR_OK;
 	case DUMP_PARTS:
 		break;
 	}
@@ -438,7 +470,7 @@ static enum err load_check(struct load *load)
 {
 	const struct state *state = load_state(load);
 	bool has_secret = load->common.secret.size == KV_USERS_SECRET_BYTES;
-	bool has_history = load->revisions == LOAD_REVISIONS_ABOVE || load->next_change == state->revision + 1;
+	bool has_history = !load->keeps_history || load->next_change == state->revision + 1;
 	if (load->has_state && has_history && load->common.accounts == load->accounts &&
 	    (!state->users_are_enabled || (has_secret && load->has_root)))
 		return proof_end(&load->proof);
@@ -470,7 +502,9 @@ static void load_raise(struct load *load)
 	int64_t first = load_first_revision(state->revision, state->time_ns, load->now_ns);
 	if (load->resets_time)
 		log_warn("commit_time_reset",
-		         "ahead_s=%" PRId64 " reason=\"the backup's last change is in the future\"",
+		         "ahead_s=%" PRId64 " reason=\"the backup's last change is in the future\" "
+		         "consequence=\"its history is left out\" "
+		         "remedy=\"if this machine's clock is wrong, correct it, and restore again\"",
 		         (state->time_ns - load->now_ns) / (int64_t)CLOCK_NS_PER_S);
 	if (state->time_ns < load->now_ns || load->resets_time)
 		state->time_ns = load->now_ns;
@@ -479,7 +513,7 @@ static void load_raise(struct load *load)
 	state->next_id += LOST_IDS;
 	if (load->founding.session != 0)
 		load->founding.session += LOST_SESSIONS;
-	founding_raise(&load->founding, first);
+	founding_raise(&load->founding, first, load->keeps_history);
 }
 
 enum err load_finish(struct load *load, struct load_place *ret_place)

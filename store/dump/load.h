@@ -29,8 +29,8 @@
 int64_t load_first_revision(int64_t revision, int64_t changed_ns, int64_t now_ns);
 
 enum load_revisions {
-	/* After a loss. Everything up to the new revision counts as compacted, so that watchers list
-	 * everything again. */
+	/* After a loss. Watchers cannot begin before the new revision, so they list everything again. The history of
+	 * files stays, if the backup has one. */
 	LOAD_REVISIONS_ABOVE,
 	/* A planned move: the old cluster has stopped, and the backup has its last state. Revisions and history
 	 * stay, and watchers continue. */
@@ -41,6 +41,7 @@ struct load_options {
 	const char *directory; /* of the store; it must not exist yet */
 	size_t memory_bytes;
 	enum load_revisions revisions;
+	bool drops_history;             /* only for LOAD_REVISIONS_ABOVE */
 	const struct kv_member *member; /* the only voter of the new cluster */
 	struct kv_member_list readers;  /* its other members, which only read */
 	struct kv_member_list former;   /* members of the old cluster, whose names the history needs */

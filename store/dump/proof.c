@@ -10,9 +10,9 @@
 #include "store/db/layout.h"
 #include "store/db/table.h"
 
-void proof_init(struct proof *proof, int64_t compacted)
+void proof_init(struct proof *proof)
 {
-	*proof = (struct proof){.compacted = compacted};
+	*proof = (struct proof){.state = state_first()};
 	buffer_init(&proof->prefix, LIMIT_KEY_BYTES);
 }
 
@@ -97,9 +97,14 @@ static uint64_t version_hash(struct bytes key, int64_t revision, bool is_deletio
 	return proof_hash(key, numbers, sizeof numbers / sizeof *numbers);
 }
 
+bool proof_covers(const struct proof *proof, bool is_fleeting, int64_t revision)
+{
+	return revision > proof->state.compacted && !state_forgets(&proof->state, is_fleeting, revision);
+}
+
 void proof_add_version(struct proof *proof, const struct kv_record *record, bool is_deletion)
 {
-	if (record->mod_revision > proof->compacted)
+	if (proof_covers(proof, record->is_fleeting, record->mod_revision))
 		proof->versions += version_hash(record->key, record->mod_revision, is_deletion, record->carries_prev);
 }
 

@@ -5,7 +5,8 @@
  *
  *   a record            the directories above it, with the right numbers of children
  *   a linked record     the object's list of keys
- *   a version of a key  the event in the change of its revision; only above the compacted revision
+ *   a version of a key  the event in the change of its revision; only above the compacted revision, and
+ *                       unless that change is forgotten
  *   a large record      its content. Only this is kept: 16 bytes for each content
  *
  * This finds damage and mistakes. It is no protection against somebody who computes rows that deceive it.
@@ -32,7 +33,7 @@ struct proof_level {
 };
 
 struct proof {
-	int64_t compacted;
+	struct state state;                    /* says which changes count */
 	uint64_t directories, links, versions; /* the sums */
 	struct buffer prefix;                  /* of the innermost directory */
 	struct proof_level *levels;
@@ -43,7 +44,7 @@ struct proof {
 	struct proof_contents found;
 };
 
-void proof_init(struct proof *proof, int64_t compacted);
+void proof_init(struct proof *proof);
 void proof_fini(struct proof *proof);
 
 void proof_add_names(struct proof *proof, uint64_t id, const struct kv_names *names);
@@ -53,11 +54,13 @@ void proof_add_record(struct proof *proof, const struct kv_record *record);
  * record says, or one before it is missing. */
 enum err proof_add_content(struct proof *proof, uint64_t number, struct bytes value, bool *ret_is_wanted) MUST_USE;
 void proof_add_directory(struct proof *proof, struct bytes prefix, const struct kv_directory *directory);
-/* An older record, or a deletion: only key, mod_revision and carries_prev count. */
+/* An older record, or a deletion: only key, mod_revision, carries_prev and is_fleeting count. */
 void proof_add_version(struct proof *proof, const struct kv_record *record, bool is_deletion);
 /* ERR_CORRUPT: the content of an older record is missing. */
 enum err proof_look_content(const struct proof *proof, const struct kv_record *record) MUST_USE;
-/* The event of a change after the compacted revision. Also adds the record that it carries. */
+/* Whether the versions that this change has written are checked against its events. */
+bool proof_covers(const struct proof *proof, bool is_fleeting, int64_t revision);
+/* The event of such a change. Also adds the record that it carries. */
 enum err proof_add_event(struct proof *proof, int64_t revision, const struct kv_event *event) MUST_USE;
 /* Does all of it fit together? ERR_CORRUPT: logged. */
 enum err proof_end(struct proof *proof) MUST_USE;

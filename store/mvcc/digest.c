@@ -5,7 +5,7 @@
  *
  * It covers all records and deletions after the compacted revision. Before that, it covers only the record of each key
  * that is readable at the compacted revision. Of a record that was replaced before a client's compaction, it covers the
- * size instead of the value, which may be gone.
+ * size instead of the value, which may be gone. It leaves out the versions that forgotten changes have replaced.
  *
  * Most older versions are in the rows of changes, so following one key after the other would read and decompress a
  * whole block for each version. Instead, the digest follows a group of keys together, always continuing with the key
@@ -35,8 +35,8 @@ struct chain {
 	int64_t revision; /* of the oldest one */
 	uint64_t size;    /* of all that `value` covers */
 	uint32_t value;
-	bool carries_prev; /* of the oldest one */
-	bool has_past;     /* the key has rows in `past` */
+	bool carries_prev, is_fleeting; /* of the oldest one */
+	bool has_past;                  /* the key has rows in `past` */
 };
 
 struct kv_digest {
@@ -151,7 +151,7 @@ static void digest_add(struct kv_digest *digest, struct chain *chain, struct ver
 	    record->attr.size,
 	    (uint64_t)(version->is_deletion ? 1 : 0) | (uint64_t)(record->attr_is_older ? 2 : 0),
 	};
-	bool may_be_gone = chain->revision <= digest->view->state.client_compacted;
+	bool may_be_gone = record->is_ended || chain->revision <= digest->view->state.client_compacted;
 	digest->err = record->is_gone ? ERR_OK : kv_content(digest->view, &digest->here, record);
 	if (digest->err != ERR_OK)
 		return;
@@ -177,11 +177,12 @@ static bool digest_see(struct kv_digest *digest, struct chain *chain, struct ver
 	struct kv_record *record = &version->record;
 	record->key = chain->key;
 	bool is_last = record->mod_revision <= digest->revision && record->mod_revision <= digest->compacted;
-	if (record->mod_revision <= digest->revision && !(is_last && version->is_deletion))
+	if (record->mod_revision <= digest->revision && !(is_last && (version->is_deletion || record->is_ended)))
 		digest_add(digest, chain, version);
 	*ret_bytes = DIGEST_ROW_BYTES + record->key.size + record->value.size;
 	chain->revision = record->mod_revision;
 	chain->carries_prev = record->carries_prev;
+	chain->is_fleeting = record->is_fleeting;
 	return !is_last && (record->carries_prev || chain->has_past);
 }
 
@@ -221,8 +222,10 @@ static void digest_sink(struct kv_digest *digest)
 static void digest_older(struct kv_digest *digest, size_t *ret_bytes)
 {
 	struct chain *chain = &digest->chains[digest->open[0]];
-	const struct kv_record newer = {
-	    .key = chain->key, .mod_revision = chain->revision, .carries_prev = chain->carries_prev};
+	const struct kv_record newer = {.key = chain->key,
+	                                .mod_revision = chain->revision,
+	                                .carries_prev = chain->carries_prev,
+	                                .is_fleeting = chain->is_fleeting};
 	struct version older;
 	enum err err = versions_before(&digest->versions, &newer, &digest->here, &older);
 	digest->err = err == ERR_NOT_FOUND ? ERR_OK : err;
@@ -265,7 +268,12 @@ static void digest_key(struct kv_digest *digest, size_t *ret_bytes)
 	chain->has_past = digest_skip_past(digest, chain->key);
 	if (at_head)
 		walk_next(&digest->head);
-	if (digest->err == ERR_OK && digest_see(digest, chain, &version, ret_bytes))
+	version.record.key = chain->key;
+	*ret_bytes = DIGEST_ROW_BYTES;
+	enum err err = versions_pass_forgotten(&digest->versions, &digest->here, &version);
+	if (err != ERR_OK && err != ERR_NOT_FOUND)
+		digest->err = err;
+	if (digest->err == ERR_OK && err == ERR_OK && digest_see(digest, chain, &version, ret_bytes))
 		digest_push(digest, place);
 }
 

@@ -317,15 +317,37 @@ void edit_count_older(struct batch *batch, const struct slot *slot)
 	edit_count(&batch->state, slot);
 }
 
+/* A content that the record got from an older one may be part of a file's history. */
+static bool edit_may_forget(const struct edit *edit, const struct kv_record *record)
+{
+	bool shares_content = record->content != 0 && content_revision(record->content) != record->mod_revision;
+	return kv_is_transient(edit->batch->base, record) && !record->is_linked && !shares_content &&
+	       !(edit->is_of_files && bytes_have_prefix(record->key, BYTES_LITERAL("/")));
+}
+
+/* The first change of each term lasts, because its time reveals it if the cluster's disks were rolled back. */
+static bool edit_is_fleeting(const struct edit *edit)
+{
+	const struct state *state = &edit->batch->state;
+	bool is = state->version >= KV_CLUSTER_SAFE && state->lasting_term == state->term;
+	for (size_t i = 0; is && i < edit->count; i++) {
+		const struct slot *slot = edit->touched[i];
+		bool has_record = slot->live || slot->brief_of != NULL;
+		is = (!slot->was_live || edit_may_forget(edit, &slot->was)) &&
+		     (!has_record || edit_may_forget(edit, &slot->record));
+	}
+	return is;
+}
+
 /* Does the change carry the previous record? Not if a key becomes a new one (a folder, then a client's key): a scan of
- * an older revision finds such a key only in `past`. */
+ * an older revision finds such a key only in `past`. And not if the record must outlast the change. */
 static bool edit_carries(const struct edit *edit, const struct slot *slot)
 {
 	size_t size = slot->was.attr.size + (slot->was.content == 0 ? slot->was.value.size : 0);
 	bool is_new = slot->live && slot->record.create_revision != slot->was.create_revision;
 	return slot->was_live && !is_new && edit->batch->state.version >= KV_CLUSTER_FOLDERS &&
 	       edit->count <= VERSION_EVENTS_MAX && size <= VERSION_BYTES_MAX &&
-	       slot->was.version % VERSION_CARRIES_MAX != 0;
+	       slot->was.version % VERSION_CARRIES_MAX != 0 && (!edit->is_fleeting || slot->was.is_fleeting);
 }
 
 /* The event that etcd's clients get for the change of a key. */
@@ -343,9 +365,10 @@ static void edit_settle_slot(struct edit *edit, struct slot *slot, struct kv_eve
 	struct bytes key = slot->node.key;
 	bool carries = edit_carries(edit, slot);
 	slot->record.carries_prev = carries;
+	slot->record.is_fleeting = edit->is_fleeting;
 	/* In the order that the rows have in the database: this is faster for RocksDB. */
 	if (!slot->live) {
-		row_tombstone_encode(carries, &batch->scratch);
+		row_tombstone_encode(&slot->record, &batch->scratch);
 		batch_put_row(batch, FAMILY_PAST, layout_past(key, edit->revision, &batch->arena));
 	}
 	if (slot->was_live && !carries) {
@@ -440,6 +463,7 @@ bool edit_settle(struct edit *edit, struct kv_change *change)
 	struct kv_event *events = arena_take(&batch->arena, edit->count * sizeof *events);
 	size_t count = 0;
 	links_settle(edit);
+	change->is_fleeting = edit->is_fleeting = edit_is_fleeting(edit);
 	uint32_t crc = edit_settle_slots(edit, events, &count);
 	struct bytes drops = contents_dropped(edit);
 	edit_settle_tree(edit);
@@ -457,5 +481,7 @@ bool edit_settle(struct edit *edit, struct kv_change *change)
 	state_mix(&batch->state, crc32c(crc, buffer_bytes(&batch->scratch)));
 	batch_put_row(batch, FAMILY_CHANGES, layout_change(edit->revision, &batch->arena));
 	batch->state.revision = edit->revision;
+	if (batch->state.version >= KV_CLUSTER_SAFE)
+		batch->state.lasting_term = batch->state.term;
 	return true;
 }

@@ -6,6 +6,8 @@
  * Every record that was the newest of its key at the compacted revision or later is kept (store/mvcc/version.h). So a
  * record that a change replaced or deleted is there, unless the revision before the change was compacted. One iterator
  * over `past` can serve all events: a search for a row that exists never has to pass over deleted rows.
+ *
+ * A forgotten change whose row is still there is returned without events. Skipping it here could take very long.
  */
 #include "store/mvcc/version.h"
 
@@ -22,6 +24,7 @@ enum { CHANGES_EVENT_BYTES = 64 }; /* the numbers of an event and of its previou
 struct kv_changes {
 	struct kv_view *view;
 	int64_t compacted; /* for this reader */
+	int64_t first;     /* the oldest revision that it may read */
 	struct walk rows;
 	struct versions versions;
 	int64_t revision;
@@ -36,7 +39,7 @@ static struct kv_changes *changes_new(struct kv_view *view)
 {
 	struct kv_changes *changes = memory_new(sizeof *changes);
 	changes->view = view;
-	changes->compacted = view->state.compacted;
+	changes->first = changes->compacted = view->state.compacted;
 	arena_init(&changes->arena);
 	versions_open(&changes->versions, view, BYTES_NONE);
 	return changes;
@@ -56,10 +59,17 @@ struct kv_changes *kv_changes_open_once(struct kv_view *view)
 	return changes;
 }
 
+struct kv_changes *kv_changes_open_complete(struct kv_view *view)
+{
+	struct kv_changes *changes = kv_changes_open(view);
+	changes->first = kv_view_complete_from(view);
+	return changes;
+}
+
 struct kv_changes *kv_changes_open_as_etcd(struct kv_view *view)
 {
 	struct kv_changes *changes = kv_changes_open(view);
-	changes->compacted = kv_view_etcd_compacted(view);
+	changes->first = changes->compacted = kv_view_etcd_compacted(view);
 	return changes;
 }
 
@@ -89,12 +99,14 @@ static enum err changes_look(struct kv_changes *changes, struct kv_change *ret_c
 		return err == ERR_OK ? ERR_NOT_FOUND : err;
 	}
 	changes->revision = layout_change_revision(walk_key(&changes->rows));
-	if (changes->revision < changes->compacted)
+	if (changes->revision < changes->first)
 		return ERR_COMPACTED;
 	changes->events = cursor_over(walk_value(&changes->rows));
 	enum err err = row_change_head_decode(&changes->events, &change, &changes->drops);
 	if (err != ERR_OK)
 		return changes_fail(changes, err);
+	if (state_forgets(&changes->view->state, change.is_fleeting, changes->revision))
+		change = (struct kv_change){.time_ns = change.time_ns, .is_fleeting = true};
 	change.revision = changes->revision;
 	changes->events_left = change.event_count;
 	*ret_change = change;
@@ -103,7 +115,7 @@ static enum err changes_look(struct kv_changes *changes, struct kv_change *ret_c
 
 enum err kv_changes_from(struct kv_changes *changes, int64_t revision, struct kv_change *ret_change)
 {
-	if (revision < changes->compacted)
+	if (revision < changes->first)
 		return ERR_COMPACTED;
 	arena_reset(&changes->arena);
 	/* Most callers read one change after another, and a step is much cheaper than a seek. */
@@ -117,7 +129,7 @@ enum err kv_changes_from(struct kv_changes *changes, int64_t revision, struct kv
 
 enum err kv_changes_until(struct kv_changes *changes, int64_t revision, struct kv_change *ret_change)
 {
-	if (revision < changes->compacted)
+	if (revision < changes->first)
 		return ERR_COMPACTED;
 	arena_reset(&changes->arena);
 	walk_seek_backwards(&changes->rows, layout_change(revision > 0 ? revision : 0, &changes->arena));
@@ -190,7 +202,7 @@ static enum err changes_before(struct kv_changes *changes, struct arena *arena, 
 		if (version.record.content == 0 && !version.record.is_gone)
 			version.record.value = arena_dup(arena, version.record.value);
 	}
-	if (err == ERR_OK && version.is_deletion)
+	if (err == ERR_OK && (version.is_deletion || version.record.is_ended))
 		return ERR_NOT_FOUND;
 	version.record.key = newer.key;
 	if (err == ERR_OK)
@@ -250,9 +262,28 @@ enum err kv_changes_measure(struct kv_changes *changes, const struct kv_change *
 	return err;
 }
 
+/* ---- gaps ---- */
+
+/* The history must begin with a change whose row stays. The files are the same in all of the gap that follows it. */
+enum err kv_compaction_end(struct kv_view *view, int64_t revision, int64_t *ret_revision)
+{
+	struct kv_change change = {.revision = revision};
+	enum err err = ERR_OK;
+	if (revision < view->state.forgotten) {
+		struct kv_changes *changes = kv_changes_open_once(view);
+		err = kv_changes_until(changes, revision, &change);
+		while (err == ERR_OK && change.is_fleeting)
+			err = kv_changes_until(changes, change.revision - 1, &change);
+		kv_changes_close(changes);
+	}
+	*ret_revision =
+	    err == ERR_OK && change.revision > view->state.compacted ? change.revision : view->state.compacted;
+	return err == ERR_NOT_FOUND || err == ERR_COMPACTED ? ERR_OK : err;
+}
+
 /* ---- by time ---- */
 
-/* In a gap of a mirror's change log, the files are those of the change before. */
+/* In a gap of the change log, the files are those of the change before. */
 static enum err revision_time_in_gap(struct kv_view *view, int64_t revision, int64_t *ret_time_ns)
 {
 	struct kv_change change;
@@ -278,7 +309,7 @@ enum err kv_revision_time(struct kv_view *view, int64_t revision, int64_t *ret_t
 	int64_t time_ns = 0;
 	if (err == ERR_OK)
 		err = row_change_time(row, &time_ns);
-	else if (err == ERR_NOT_FOUND && view->memory->is_mirror)
+	else if (err == ERR_NOT_FOUND && (view->memory->is_mirror || revision < view->state.forgotten))
 		err = revision_time_in_gap(view, revision, &time_ns);
 	if (err == ERR_NOT_FOUND || err == ERR_CORRUPT) {
 		log_error("change_unreadable", "path=%s revision=%lld condition=%s", view->database->path,

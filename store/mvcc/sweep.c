@@ -6,7 +6,8 @@
  * compacted revision itself: a watch may begin there. The cost depends on the compacted changes, never on the number of
  * live keys.
  *
- * A second pass goes on from there to where a client has compacted, and deletes only values: store/mvcc/thin.h.
+ * Two more passes begin there. One deletes the fleeting changes up to the forgotten revision: store/mvcc/forget.h. The
+ * last one goes on to where a client has compacted, and deletes only values: store/mvcc/thin.h.
  *
  * Only rows that no reader can see are changed. Each node does this on its own, and the checksum does not cover it.
  */
@@ -17,6 +18,7 @@
 #include "base/buffer.h"
 #include "base/cursor.h"
 #include "base/log.h"
+#include "store/mvcc/forget.h"
 #include "store/mvcc/thin.h"
 
 enum {
@@ -84,6 +86,14 @@ void sweep_delete(struct sweep *sweep, enum family family, struct bytes row)
 	                             row.size);
 }
 
+void sweep_put_past(struct sweep *sweep, const struct kv_record *record)
+{
+	AUTO_BUFFER struct buffer row;
+	buffer_init(&row, SIZE_MAX);
+	row_record_encode(record, &row);
+	sweep_put(sweep, FAMILY_PAST, walk_key(&sweep->past), buffer_bytes(&row));
+}
+
 enum err sweep_find_replaced(struct sweep *sweep, struct bytes key, int64_t revision)
 {
 	struct bytes row = layout_past(key, revision - 1, &sweep->arena);
@@ -110,7 +120,7 @@ static enum err sweep_event(struct sweep *sweep, const struct kv_event *event, i
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-static void sweep_contents(struct sweep *sweep, struct bytes drops)
+void sweep_delete_contents(struct sweep *sweep, struct bytes drops)
 {
 	struct cursor cursor = cursor_over(drops);
 	while (cursor.rest.size != 0)
@@ -122,10 +132,15 @@ static enum err sweep_change(struct sweep *sweep, struct bytes row, int64_t revi
 	struct kv_change change;
 	struct bytes drops;
 	enum err err = row_change_decode(row, &sweep->arena, &change, &drops);
-	for (size_t i = 0; err == ERR_OK && i < change.event_count; i++)
+	bool may_have_ended = err == ERR_OK && !change.is_fleeting && revision < sweep->view->state.compacted &&
+	                      revision < sweep->view->state.forgotten;
+	for (size_t i = 0; err == ERR_OK && i < change.event_count; i++) {
 		err = sweep_event(sweep, &change.events[i], revision);
+		if (err == ERR_OK && may_have_ended)
+			err = forget_ended(sweep, change.events[i].record.key, revision);
+	}
 	if (err == ERR_OK)
-		sweep_contents(sweep, drops);
+		sweep_delete_contents(sweep, drops);
 	return err;
 }
 
@@ -155,7 +170,7 @@ static enum err sweep_changes(struct sweep *sweep, const struct sweep_pass *pass
 
 /* Each step deletes a range of its own. If the ranges overlapped, every reader of the change log would pay the square
  * of their number. */
-static void sweep_delete_changes(struct sweep *sweep, int64_t from, int64_t kept_from)
+void sweep_delete_changes(struct sweep *sweep, int64_t from, int64_t kept_from)
 {
 	struct bytes begin = layout_change(from, &sweep->arena), end = layout_change(kept_from, &sweep->arena);
 	rocksdb_writebatch_delete_range_cf(sweep->writes, sweep->view->database->families[FAMILY_CHANGES],
@@ -177,6 +192,7 @@ static enum err sweep_run(struct sweep *sweep, const struct sweep_pass *pass, bo
 		return err;
 	*ret_more = until <= pass->last;
 	int64_t next = *ret_more ? until : pass->last;
+	forget_end_run(sweep);
 	if (pass->deletes_changes)
 		sweep_delete_changes(sweep, from, next);
 	sweep_put_progress(sweep, pass->progress, next);
@@ -186,12 +202,11 @@ static enum err sweep_run(struct sweep *sweep, const struct sweep_pass *pass, bo
 enum sweep_outcome sweep_step(struct kv_view *view, size_t *ret_events)
 {
 	const struct state *state = &view->state;
+	const int64_t kept = state->compacted > 0 ? state->compacted : 0;
 	const struct sweep_pass passes[] = {
 	    {.progress = layout_swept(), .last = state->compacted, .change = sweep_change, .deletes_changes = true},
-	    {.progress = layout_thinned(),
-	     .first = state->compacted > 0 ? state->compacted : 0,
-	     .last = state->client_compacted,
-	     .change = thin_change},
+	    {.progress = layout_forgotten(), .first = kept, .last = state->forgotten, .change = forget_change},
+	    {.progress = layout_thinned(), .first = kept, .last = state->client_compacted, .change = thin_change},
 	};
 	enum err err = ERR_OK;
 	bool more = false;

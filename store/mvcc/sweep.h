@@ -18,6 +18,7 @@ struct sweep {
 	rocksdb_writebatch_t *writes;
 	struct arena arena;
 	size_t events;
+	int64_t run_first, run_end; /* successive changes that are to be deleted: store/mvcc/forget.h */
 };
 
 /* The view is lent until sweep_close(). */
@@ -26,6 +27,12 @@ void sweep_close(struct sweep *sweep);
 enum err sweep_get(struct sweep *sweep, enum family family, struct bytes row, struct bytes *ret_value) MUST_USE;
 void sweep_put(struct sweep *sweep, enum family family, struct bytes row, struct bytes value);
 void sweep_delete(struct sweep *sweep, enum family family, struct bytes row);
+/* Deletes the rows of these changes, but not what belongs to them. */
+void sweep_delete_changes(struct sweep *sweep, int64_t from, int64_t kept_from);
+/* Deletes the contents that a change has listed. */
+void sweep_delete_contents(struct sweep *sweep, struct bytes drops);
+/* Replaces the row at which sweep->past is. */
+void sweep_put_past(struct sweep *sweep, const struct kv_record *record);
 /* A row of meta with one number. Without the row it is 0. */
 enum err sweep_read_progress(struct sweep *sweep, struct bytes key, int64_t *ret_number) MUST_USE;
 void sweep_put_progress(struct sweep *sweep, struct bytes key, int64_t number);

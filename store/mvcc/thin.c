@@ -66,10 +66,7 @@ static enum err thin_past(const struct thinning *thinning, struct bytes key)
 		err = view_decode(sweep->view, key, walk_value(&sweep->past), &record);
 	if (err != ERR_OK || !thin_record(thinning, &record))
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
-	AUTO_BUFFER struct buffer row;
-	buffer_init(&row, SIZE_MAX);
-	row_record_encode(&record, &row);
-	sweep_put(sweep, FAMILY_PAST, walk_key(&sweep->past), buffer_bytes(&row));
+	sweep_put_past(sweep, &record);
 	return ERR_OK;
 }
 

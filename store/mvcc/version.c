@@ -78,6 +78,44 @@ static enum err versions_take(const struct versions *versions, struct bytes key,
 	return version.is_deletion ? ERR_OK : err;
 }
 
+static bool version_is_forgotten(const struct versions *versions, const struct kv_record *record)
+{
+	return state_forgets(&versions->view->state, record->is_fleeting, record->mod_revision);
+}
+
+/* An unreadable row ends the search, and is reported then. */
+static bool row_is_fleeting(struct bytes row)
+{
+	struct kv_record record;
+	bool is_deletion;
+	return row_record_decode(row, &record, &is_deletion) == ERR_OK && record.is_fleeting;
+}
+
+/* The key often has no such row. So the search has a walk of its own, which ends with the key. */
+static enum err versions_before_gap(struct kv_view *view, const struct kv_record *newer, struct arena *arena,
+                                    struct version *ret_version)
+{
+	const struct bytes key = newer->key;
+	struct versions gap;
+	versions_open(&gap, view, key);
+	struct bytes row = layout_past(key, newer->mod_revision - 1, &gap.arena);
+	walk_seek(&gap.past, row);
+	while (walk_at_row(&gap.past) && row_is_fleeting(walk_value(&gap.past)))
+		walk_next(&gap.past);
+	enum err err = versions_take(&gap, key, row, arena, ret_version);
+	if (err == ERR_OK && !ret_version->is_deletion)
+		record_end(&ret_version->record);
+	versions_close(&gap);
+	return err;
+}
+
+enum err versions_pass_forgotten(struct versions *versions, struct arena *arena, struct version *version)
+{
+	if (!version->is_deletion || !version_is_forgotten(versions, &version->record))
+		return ERR_OK;
+	return versions_before_gap(versions->view, &version->record, arena, version);
+}
+
 enum err versions_newest(struct versions *versions, struct bytes key, struct arena *arena, struct version *ret_version)
 {
 	arena_reset(&versions->arena);
@@ -100,12 +138,14 @@ enum err versions_before(struct versions *versions, const struct kv_record *newe
                          struct version *ret_version)
 {
 	int64_t replaced = newer->mod_revision; /* `newer` may be in *ret_version */
+	if (version_is_forgotten(versions, newer))
+		return versions_before_gap(versions->view, newer, arena, ret_version);
 	arena_reset(&versions->arena);
 	enum err err = newer->carries_prev ? versions_carried(versions, newer, arena, ret_version)
 	                                   : versions_in_past(versions, newer, arena, ret_version);
 	if (err == ERR_OK && !ret_version->is_deletion)
 		view_age_record(versions->view, replaced, &ret_version->record);
-	return err;
+	return err == ERR_OK ? versions_pass_forgotten(versions, arena, ret_version) : err;
 }
 
 /* Goes to the oldest row of `past` that is newer than the revision, if there is one. */
@@ -140,7 +180,8 @@ enum err versions_at(struct versions *versions, const struct version *newest, in
 {
 	struct version version;
 	enum err err = versions_until(versions, newest, revision, arena, &version);
-	if (err == ERR_OK && version.is_deletion)
+	if (err == ERR_OK &&
+	    (version.is_deletion || (version.record.is_ended && version.record.mod_revision < revision)))
 		return ERR_NOT_FOUND;
 	if (err == ERR_OK)
 		*ret_record = version.record;

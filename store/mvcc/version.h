@@ -8,6 +8,11 @@
  * (VERSION_CARRIES_MAX) goes to `past`, so that a search for an old revision can begin near it.
  *
  * Every deletion has a row in `past`, a tombstone.
+ *
+ * A forgotten change breaks this chain. What came before the version that it wrote is lost, back to the newest version
+ * that a lasting change has written. That one is always in `past`. If it is a record, it is ended: nobody knows how
+ * long it was there, so later revisions lack the key. Readers skip the rows in between, which store/mvcc/forget.h
+ * deletes.
  */
 #pragma once
 
@@ -20,7 +25,7 @@ enum {
 	VERSION_BYTES_MAX = 8 << 10, /* of a carried value and attr */
 };
 
-/* A record, or a deletion, which has only key, mod_revision and carries_prev. */
+/* A record, or a deletion, which has only key, mod_revision, carries_prev and is_fleeting. */
 struct version {
 	struct kv_record record;
 	bool is_deletion;
@@ -41,6 +46,9 @@ void versions_close(struct versions *versions);
 /* The newest version of a key without a record in `head`. ERR_NOT_FOUND: it never had one. */
 enum err versions_newest(struct versions *versions, struct bytes key, struct arena *arena,
                          struct version *ret_version) MUST_USE;
+
+/* If the version is a forgotten deletion, replaces it with the one before the gap. ERR_NOT_FOUND: there is none. */
+enum err versions_pass_forgotten(struct versions *versions, struct arena *arena, struct version *version) MUST_USE;
 
 /* The next older version. ERR_NOT_FOUND: none is kept. Its bytes are in the arena; a value can be left out, or
  * gone. */

@@ -124,6 +124,16 @@ int64_t kv_view_etcd_compacted(const struct kv_view *view)
 	return state_etcd_compacted(&view->state);
 }
 
+int64_t kv_view_forgotten(const struct kv_view *view)
+{
+	return view->state.forgotten;
+}
+
+int64_t kv_view_complete_from(const struct kv_view *view)
+{
+	return view->state.forgotten > view->state.compacted ? view->state.forgotten : view->state.compacted;
+}
+
 bool kv_is_transient(const struct kv_view *view, const struct kv_record *record)
 {
 	return !record->is_hidden && view->law != NULL && view->law->is_transient != NULL &&
@@ -136,6 +146,12 @@ void record_drop_value(struct kv_record *record)
 	record->value.data = record->is_gone ? NULL : record->value.data;
 	record->content = 0;
 	record->content_crc = 0;
+}
+
+void record_end(struct kv_record *record)
+{
+	record->is_ended = true;
+	record_drop_value(record);
 }
 
 void view_age_record(const struct kv_view *view, int64_t replaced, struct kv_record *record)

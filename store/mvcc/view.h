@@ -58,6 +58,8 @@ void record_drop_value(struct kv_record *record);
 /* The same if a client's compaction has removed the value of this record, which the revision `replaced` has replaced or
  * deleted. So readers see the same, whether this node has deleted the value yet or not. */
 void view_age_record(const struct kv_view *view, int64_t replaced, struct kv_record *record);
+/* Makes the record one that a forgotten change has replaced. */
+void record_end(struct kv_record *record);
 
 /* The record of a row of `head` or `past`. It borrows `key` and the bytes of `row`. ERR_NOT_FOUND: a tombstone. */
 enum err view_decode(const struct kv_view *view, struct bytes key, struct bytes row,

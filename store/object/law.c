@@ -4,6 +4,7 @@
 #include "store/object/access.h"
 #include "store/object/concealed.h"
 #include "store/object/object.h"
+#include "store/object/profile.h"
 #include "store/object/top.h"
 #include "store/object/xattr.h"
 
@@ -252,11 +253,17 @@ static void law_find_owner(const struct kv_record *marker, struct kv_author *own
 	owner->gid = attr.gid;
 }
 
+/* A profile decides what observers may read, so its changes belong in the long history. */
+static bool law_is_transient(const struct kv_record *record)
+{
+	return top_is_transient(record) && !bytes_have_prefix(record->key, BYTES_LITERAL(PROFILE_PREFIX));
+}
+
 const struct kv_law object_law = {.search = law_search,
                                   .list = law_list,
                                   .change = law_change,
                                   .use = law_use,
-                                  .is_transient = top_is_transient,
+                                  .is_transient = law_is_transient,
                                   .shares = law_shares,
                                   .follow_users = concealed_follow_users,
                                   .find_owner = law_find_owner};

@@ -93,7 +93,13 @@ static void restore_drop_spared(const struct tree_plan *plan, struct tree_record
 	records->count = kept;
 }
 
-/* If a value is gone, no transient key is restored or deleted. */
+static bool restore_is_gone(const struct tree_match *match, const struct tree_records *then, struct bytes key)
+{
+	size_t at = tree_lower_bound(match->wanted, match->wanted_count, key);
+	return at < then->count && bytes_equal(then->records[at].key, key) && then->records[at].is_gone;
+}
+
+/* If a value is gone, or changes are forgotten, no transient key is restored or deleted. */
 static enum err restore_leave_transient(struct tree_plan *plan, const struct restore *restore, struct tree_match *match)
 {
 	const struct tree_records *then = &restore->then;
@@ -103,6 +109,15 @@ static enum err restore_leave_transient(struct tree_plan *plan, const struct res
 		is_left[at] = record->is_gone || kv_is_transient(plan->view, record);
 		has_others |= !is_left[at] && !tree_is_directory(record->key);
 		if (record->is_gone && plan->too_old_count++ == 0)
+			plan->too_old_first = record->key;
+	}
+	bool has_gaps = restore->revision < kv_view_forgotten(plan->view);
+	for (size_t at = 0; has_gaps && at < match->now.count; at++) {
+		const struct kv_record *record = &match->now.records[at];
+		bool is_transient = kv_is_transient(plan->view, record);
+		has_others |= !is_transient && !tree_is_directory(record->key);
+		if (is_transient && record->lease == 0 && record->mod_revision > restore->revision &&
+		    !restore_is_gone(match, then, record->key) && plan->too_old_count++ == 0)
 			plan->too_old_first = record->key;
 	}
 	if (plan->too_old_count == 0)

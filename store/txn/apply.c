@@ -14,6 +14,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/problem.h"
 #include "base/role.h"
 #include "store/auth/accounts.h"
 #include "store/db/place.h"
@@ -128,7 +129,7 @@ void store_write(struct store *store)
 	const struct state *before = &batch->base->state;
 	bool compacted = batch->state.compacted != before->compacted ||
 	                 batch->state.client_compacted != before->client_compacted ||
-	                 batch->state.erase_index != before->erase_index;
+	                 batch->state.forgotten != before->forgotten || batch->state.erase_index != before->erase_index;
 	if (!batch->unreadable) {
 		sessions_write(&store->sessions, batch);
 		store_name_version(store);
@@ -232,6 +233,7 @@ static enum err apply_txn(struct store *store, const struct kv_command *command,
 	struct kv_change change = change_of(store, command);
 	edit.author = change.author;
 	edit.author.name = BYTES_NONE;
+	edit.is_of_files = !command->txn.as_etcd;
 	err = txn_execute(&edit, command, store->results, result);
 	if (err == ERR_OK)
 		err = alarm_room(&edit, command, &store->write_next);
@@ -320,14 +322,18 @@ static enum err apply_compact(struct store *store, const struct kv_command *comm
 	int64_t revision = command->compact.revision;
 	bool erases = state->version >= KV_CLUSTER_KEPT && command->compact.erases;
 	bool keeps_files = state->version >= KV_CLUSTER_KEPT && !erases && command->caller.kind != CALLER_ETCFS;
-	if (!erases && revision <= (keeps_files ? state_etcd_compacted(state) : state->compacted))
+	bool forgets = state->version >= KV_CLUSTER_SAFE && keeps_files && command->compact.forgets;
+	int64_t reached = forgets ? state->forgotten : keeps_files ? state_etcd_compacted(state) : state->compacted;
+	if (!erases && revision <= reached)
 		return ERR_COMPACTED;
 	if (revision > state->revision)
 		return ERR_FUTURE;
-	if (keeps_files)
+	if (forgets)
+		state->forgotten = revision;
+	if (!keeps_files)
+		TRY(batch_check(&store->batch, kv_compaction_end(store->batch.base, revision, &state->compacted)));
+	else if (revision > state->client_compacted)
 		state->client_compacted = revision;
-	else if (revision > state->compacted)
-		state->compacted = revision;
 	if (erases)
 		state->erase_index = state->index;
 	return ERR_OK;
@@ -405,8 +411,8 @@ static bool command_looks_back(struct batch *batch, const struct kv_command *com
 	case KV_COMMAND_LEASE_REVOKE:
 	case KV_COMMAND_LEASE_EXPIRE:
 	case KV_COMMAND_RAISE:
-		return true;
 	case KV_COMMAND_COMPACT:
+		return true;
 	case KV_COMMAND_SESSION:
 	case KV_COMMAND_LEASE_GRANT:
 	case KV_COMMAND_LEASE_CHECKPOINT:

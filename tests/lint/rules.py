@@ -85,7 +85,7 @@ PROTOCOL_USER, PROTOCOL_HEADER = ("api", "rollout"), "api/control/control.h"
 
 # Headers at the top of a part that all of its layers may include.
 SHARED_HEADERS = ("store/kv.h", "store/checksums.h", "store/cluster_version.h", "store/users.h", "store/store.h",
-                  "store/weight.h",
+                  "store/permissions.h", "store/weight.h",
                   "store/backup/types.h", "replica/types.h", "fs/options.h")
 # Layers that implement their part's public headers. They may include these headers, and other parts may call them.
 FRONT_LAYERS = ("replica/node/", "replica/repair/", "replica/upstream/", "replica/health/", "replica/observer/",

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Apart from the readers, because it needs RocksDB. */
 #include "base/limits.h"
+#include "base/log.h"
 #include "store/backup/archive/private.h"
 
 static enum err restore_problem(const struct load_options *options, enum err err, struct problem *ret_problem)
@@ -20,11 +21,10 @@ static enum err restore_row(struct load *load, const struct dump_row *row, const
 }
 
 static enum err restore_rows(struct archive *archive, struct load *load, const struct load_options *options,
-                             const struct backup_listener *listener, struct problem *ret_problem)
+                             const struct backup_listener *listener, uint64_t *told, struct problem *ret_problem)
 {
 	struct dump_row row;
 	struct rows rows;
-	uint64_t told = 0;
 	enum err err = ERR_OK;
 	archive_rows(archive, &rows);
 	while (err == ERR_OK) {
@@ -35,21 +35,21 @@ static enum err restore_rows(struct archive *archive, struct load *load, const s
 		}
 		err = restore_row(load, &row, &rows, options, ret_problem);
 		if (err == ERR_OK)
-			err = archive_tell(archive, &rows, &told, listener, ret_problem);
+			err = archive_tell(archive, &rows, told, listener, ret_problem);
 	}
 	rows_fini(&rows);
 	return err;
 }
 
-enum err archive_restore(struct archive *archive, const struct load_options *options,
-                         const struct backup_listener *listener, struct load_place *ret_place,
-                         struct problem *ret_problem)
+static enum err restore_once(struct archive *archive, const struct load_options *options,
+                             const struct backup_listener *listener, uint64_t *told, struct load_place *ret_place,
+                             struct problem *ret_problem)
 {
 	struct load *load = NULL;
 	enum err err = load_open(options, &load);
 	if (err != ERR_OK)
 		return restore_problem(options, err, ret_problem);
-	err = restore_rows(archive, load, options, listener, ret_problem);
+	err = restore_rows(archive, load, options, listener, told, ret_problem);
 	if (err != ERR_OK) {
 		load_cancel(load);
 		return err;
@@ -57,9 +57,27 @@ enum err archive_restore(struct archive *archive, const struct load_options *opt
 	err = load_finish(load, ret_place);
 	if (err == ERR_CORRUPT)
 		return problem_of(err, ret_problem, "its contents are inconsistent; use another backup%s",
-		                  options->revisions == LOAD_REVISIONS_KEPT ? ", or restore it without the history"
+		                  options->revisions == LOAD_REVISIONS_KEPT ? ", or restore it without --keep-revisions"
 		                                                            : "");
 	return err == ERR_OK ? ERR_OK : restore_problem(options, err, ret_problem);
+}
+
+/* After a loss, the files must come back even if the history that was saved with them is damaged. */
+enum err archive_restore(struct archive *archive, const struct load_options *options,
+                         const struct backup_listener *listener, struct load_place *ret_place,
+                         struct problem *ret_problem)
+{
+	uint64_t told = 0; /* for both attempts, so that the progress never goes back */
+	enum err err = restore_once(archive, options, listener, &told, ret_place, ret_problem);
+	if (err != ERR_CORRUPT || options->revisions != LOAD_REVISIONS_ABOVE || !archive_about(archive)->has_history)
+		return err;
+	struct load_options files = *options;
+	files.drops_history = true;
+	err = restore_once(archive, &files, listener, &told, ret_place, ret_problem);
+	if (err == ERR_OK)
+		log_warn("history_not_restored", "reason=\"the history in the backup is inconsistent\" "
+		                                 "remedy=\"all files are restored; for the log, use another backup\"");
+	return err;
 }
 
 static enum err restore_reader(const struct dump_row *row, struct arena *arena, struct kv_member_list *readers)

@@ -17,7 +17,7 @@ struct tally {
 enum err archive_tell(const struct archive *archive, const struct rows *rows, uint64_t *told,
                       const struct backup_listener *listener, struct problem *ret_problem)
 {
-	if (listener == NULL || listener->heard == NULL || rows->next == *told)
+	if (listener == NULL || listener->heard == NULL || rows->next <= *told)
 		return ERR_OK;
 	*told = rows->next;
 	struct backup_progress progress = {rows->next, archive->end};

@@ -3,13 +3,14 @@
 """Files keep their history after the retention has ended it for etcd's clients and for observers."""
 
 import errno
+import fcntl
 import json
 import os
 import subprocess
 
 from lib import etcdctl
 from lib.faults import findings, wait_ended, wait_finding
-from lib.harness import errno_of, expect, load, save, sh, until
+from lib.harness import BUILDDIR, errno_of, expect, load, save, sh, until
 from lib.observers import ObservedCluster
 from lib.runner import Group, run_groups
 
@@ -44,6 +45,33 @@ def only_the_files_of_members_outlast_the_retention(cluster):
     history = node.status()["history"]
     expect((history["limit"], history["limit_ms"]) == ("age", 3600 * 1000), history)
     expect("run this command on a member" in observer.etcfs("log", "--git", cluster.folder / "git", status=1), "git")
+
+
+def locks_and_clients_leave_only_a_gap(cluster):
+    node = cluster[1]
+    counted = int(node.status()["history"]["bytes"])
+    save(node / "gap", "first")
+    first = etcdctl.revision(node)
+    with open(node / "gap", encoding="utf-8") as file:
+        for _ in range(100):
+            fcntl.flock(file, fcntl.LOCK_EX)
+            fcntl.flock(file, fcntl.LOCK_UN)
+    for _ in range(8):
+        etcdctl.put(node, "/registry/" + "long" * 2000, b"pod")
+    inside = etcdctl.put(node, "/registry/gone", b"pod")
+    etcdctl.run(node, "del", "/registry/gone")
+    save(node / "gap", "second")
+    expire(cluster)
+    expect(load(node / f".etcfs/at/{inside}/gap") == "first", "a revision in the gap has the files of that time")
+    logged = [json.loads(line)["revision"] for line in node.etcfs("log", "--json").splitlines()]
+    expect(first in logged and not set(logged) & set(range(first + 2, inside + 2)), f"the log has {logged}")
+    until(lambda: int(node.status()["history"]["bytes"]) > counted, 20, "the node has measured the history")
+    expect(int(node.status()["history"]["bytes"]) < counted + 8000, "only the files count")
+    words = [BUILDDIR / "etcfs", "--data-dir", node.data, "watch", "--json", "--revision", str(first), "/gap"]
+    with subprocess.Popen(words, stdout=subprocess.PIPE) as watch:
+        seen = [json.loads(watch.stdout.readline())["revision"] for _ in range(2)]
+        watch.kill()
+    expect(seen == [first, inside + 2], f"a watch of the past sees the changes of the file: {seen}")
 
 
 def the_log_finds_old_changes_behind_many_others(cluster):
@@ -111,8 +139,8 @@ def health_names_the_busiest_writer_before_the_history_is_cut(cluster):
 if __name__ == "__main__":
     run_groups(Group(ObservedCluster(1, auto_compaction_retention="1s", history="1h", history_bytes=HISTORY_BYTES,
                                      quota_backend_bytes="4MiB"),
-                     only_the_files_of_members_outlast_the_retention, the_log_finds_old_changes_behind_many_others,
-                     the_size_limits_the_history_without_an_alarm),
+                     only_the_files_of_members_outlast_the_retention, locks_and_clients_leave_only_a_gap,
+                     the_log_finds_old_changes_behind_many_others, the_size_limits_the_history_without_an_alarm),
                Group(ObservedCluster(1, history_bytes=HISTORY_BYTES),
                      health_names_the_busiest_writer_before_the_history_is_cut,
                      the_log_of_a_file_agrees_with_the_log_of_its_directory), needs=["etcdctl"])

@@ -74,7 +74,7 @@ def a_lost_cluster_begins_again_with_everything(cluster):
     passphrase.write_text("a few words\n", encoding="ascii")
     fill(two)
     token, lost_id = log_in(two), two.status()["cluster_id"]
-    before = everything(two, token)
+    before, logged = everything(two, token), two.etcfs("log", "--revisions", "/site")
     held = os.open(three / "site/a", os.O_RDONLY)
     fcntl.flock(held, fcntl.LOCK_EX)
     two.etcfs("backup", backup, "--passphrase-file", passphrase)
@@ -90,7 +90,11 @@ def a_lost_cluster_begins_again_with_everything(cluster):
             expect(was == found, f"{node.name} has\n{found}\ninstead of\n{was}")
     expect(one.status()["cluster_id"] != lost_id, "it is another cluster")
     expect("site/a" not in one.etcfs("locks"), "the locks of lost nodes have ended")
-    expect(load(one / ".etcfs/log") == "", "nothing was changed yet")
+    for node in one, two:
+        expect(node.etcfs("log", "--revisions", "/site") == logged, f"{node.name} has the log, with its authors")
+    last = int(logged.split()[0])
+    expect(load(one / f".etcfs/at/{last}/site/a") == load(one / "site/a"), "old revisions can be read")
+    expect("compacted" in one.etcfs("watch", "--revision", last, "/site", status=1), "a watch notices the restore")
 
 
 @after(a_lost_cluster_begins_again_with_everything)

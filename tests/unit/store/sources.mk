@@ -54,6 +54,7 @@ STORE_QUICK_TESTS = \
 	tests/unit/store/db/test_row \
 	tests/unit/store/auth/test_spans \
 	tests/unit/store/test_sweep \
+	tests/unit/store/test_forget \
 	tests/unit/store/test_content \
 	tests/unit/store/txn/test_convert \
 	tests/unit/store/test_folder \
@@ -106,6 +107,7 @@ tests_unit_store_txn_test_raise_LDADD = $(STORE_TEST_LIBS)
 tests_unit_store_txn_test_range_LDADD = $(STORE_TEST_LIBS)
 tests_unit_store_test_digest_LDADD = $(STORE_TEST_LIBS)
 tests_unit_store_test_sweep_LDADD = $(STORE_TEST_LIBS)
+tests_unit_store_test_forget_LDADD = $(STORE_TEST_LIBS)
 tests_unit_store_dump_test_dump_LDADD = $(STORE_TEST_LIBS)
 tests_unit_store_dump_test_fill_SOURCES = tests/unit/store/dump/test_fill.c $(STORE_CHANCE)
 tests_unit_store_dump_test_fill_LDADD = $(STORE_TEST_LIBS)

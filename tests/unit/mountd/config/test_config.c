@@ -144,13 +144,13 @@ static void backups_are_daily_and_a_week_is_kept(void **state)
 	assert_string_equal(config.backup_directory, "/b");
 	assert_int_equal(config.backup_every_s, 24 * 3600);
 	assert_int_equal(config.backup_keep, 7);
-	assert_false(config.backup_history);
-	assert_int_equal(MAKE("--backup-dir", "/b", "--backup-every", "1h30m", "--backup-keep", "1", "--backup-history",
-	                      "--backup-passphrase-file", "/p"),
+	assert_true(config.backup_history);
+	assert_int_equal(MAKE("--backup-dir", "/b", "--backup-every", "1h30m", "--backup-keep", "1",
+	                      "--backup-history=false", "--backup-passphrase-file", "/p"),
 	                 ERR_OK);
 	assert_int_equal(config.backup_every_s, 5400);
 	assert_int_equal(config.backup_keep, 1);
-	assert_true(config.backup_history);
+	assert_false(config.backup_history);
 	assert_string_equal(config.backup_passphrase_file, "/p");
 }
 

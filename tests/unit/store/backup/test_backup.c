@@ -231,6 +231,19 @@ static void a_backup_with_missing_rows_says_so(void **state)
 	assert_non_null(strstr(w->problem.text, "its contents are inconsistent"));
 }
 
+static void the_files_come_back_without_an_inconsistent_history(void **state)
+{
+	struct world *w = *state;
+	double share = 0;
+	fixture_lose(&w->store, FAMILY_CHANGES, layout_change(3, &w->store.arena));
+	make(w, BACKUP_ETCFS);
+	assert_int_equal(open_file(w, buffer_bytes(&w->file), BYTES_NONE), ERR_OK);
+	assert_int_equal(restore(w, LOAD_REVISIONS_ABOVE, &share), ERR_OK);
+	arena_init(&w->restored.arena);
+	fixture_start(&w->restored);
+	assert_string_equal(fixture_range(&w->restored, "/", "0", 0), fixture_range(&w->store, "/", "0", 0));
+}
+
 static void an_existing_store_stays(void **state)
 {
 	struct world *w = *state;
@@ -254,6 +267,7 @@ int main(void)
 	    TEST(a_restored_store_has_everything),
 	    TEST(a_damaged_backup_changes_nothing),
 	    TEST(a_backup_with_missing_rows_says_so),
+	    TEST(the_files_come_back_without_an_inconsistent_history),
 	    TEST(an_existing_store_stays),
 	};
 	return UNIT_RUN(tests);

@@ -53,7 +53,7 @@ static void a_record_comes_back_as_it_went(void **state)
 	assert_int_equal(back.lease, -9);
 	assert_int_equal(back.id, UINT64_MAX);
 	buffer_clear(&buffer);
-	row_tombstone_encode(false, &buffer);
+	row_tombstone_encode(&(struct kv_record){0}, &buffer);
 	assert_int_equal(row_record_decode(buffer_bytes(&buffer), &back, &tombstone), ERR_OK);
 	assert_true(tombstone);
 	assert_int_equal(row_record_decode(BYTES_NONE, &back, &tombstone), ERR_CORRUPT);

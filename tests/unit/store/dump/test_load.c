@@ -274,7 +274,8 @@ static void after_a_loss_revisions_begin_above(void **state)
 	random_init(&chance, 8);
 	apply_random(f, NULL, COMMANDS);
 	int64_t before = fixture_revision(f);
-	for (int with_history = 0; with_history < 2; with_history++) {
+	/* With a history, an older version cannot have the gap. tests/unit/store/test_forget.c has the other case. */
+	for (int with_history = 0; with_history < (fixture_version < KV_CLUSTER_SAFE ? 2 : 1); with_history++) {
 		copy(f, with_history != 0, LOAD_REVISIONS_ABOVE, &other);
 		struct kv_view *view = kv_view_open(other.kv);
 		int64_t now = kv_view_revision(view), found = 0;
@@ -292,7 +293,8 @@ static void after_a_loss_revisions_begin_above(void **state)
 		assert_string_equal(fixture_range(f, "/", "0", 0), fixture_range(&other, "/", "0", 0));
 		leases_agree(f, &other);
 		stats_agree(f, &other);
-		assert_int_equal(count_of(&other, true), count_of(f, false)); /* nothing is left of the past */
+		size_t names = fixture_version >= KV_CLUSTER_SAFE;                    /* of the new member */
+		assert_int_equal(count_of(&other, true), count_of(f, false) + names); /* nothing is left of the past */
 		sweep(&other);
 		assert_int_equal(fixture_put(&other, "/next", "1"), ERR_OK);
 		assert_int_equal(fixture_get(&other, "/next").mod_revision, now + 1);

@@ -1,0 +1,344 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Random histories in which fleeting changes are forgotten. Files must keep all their versions, and readers must see
+ * the same before the sweep, after it, and in a restored backup. */
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/buffer.h"
+#include "base/memory.h"
+#include "base/random.h"
+#include "store/dump/load.h"
+#include "store/txn/core.h"
+#include "tests/unit/store/fixture.h"
+
+enum { KEYS = 5, STEPS = 300, LARGE_BYTES = 5000, MEMORY_BYTES = 8 << 20 };
+
+/* A key without attributes is transient, so each key can change sides. */
+static bool is_transient(const struct kv_record *record)
+{
+	return record->attr.size == 0;
+}
+
+static const struct kv_law law = {.is_transient = is_transient};
+static const char *const names[KEYS] = {"/a", "/b", "/c", "/d", "lock"};
+
+struct key {
+	int64_t mod;     /* 0: it does not exist */
+	int64_t written; /* the revision that wrote its value */
+	bool is_file;
+};
+
+struct history {
+	struct fixture fixture;
+	struct random random;
+	struct key at[STEPS + 2][KEYS];
+	bool must_last[STEPS + 2]; /* by revision: it has changed a file */
+	int64_t revision;
+	size_t gaps; /* the most revisions that a check has found forgotten */
+};
+
+static bool one_in(struct history *history, uint64_t count)
+{
+	return random_below(&history->random, count) == 0;
+}
+
+static const char *value_of(struct history *history, int64_t written)
+{
+	return arena_format(&history->fixture.arena, "%*d", written % 5 == 0 ? LARGE_BYTES : 8, (int)written);
+}
+
+static struct kv_op random_op(struct history *history, size_t index, struct key *key)
+{
+	const struct bytes name = bytes_of_string(names[index]);
+	if (key->mod != 0 && one_in(history, 4)) {
+		*key = (struct key){0};
+		return (struct kv_op)DELETE(.range.start = name);
+	}
+	bool keeps_value = key->mod != 0 && one_in(history, 10);
+	key->mod = history->revision;
+	key->written = keeps_value ? key->written : key->mod;
+	key->is_file = one_in(history, key->is_file ? 2 : 12);
+	return (struct kv_op)PUT(.key = name, .attr = key->is_file ? B("attr") : BYTES_NONE, .keep_value = keeps_value,
+	                         .value = keeps_value ? BYTES_NONE : bytes_of_string(value_of(history, key->written)));
+}
+
+static void step_change(struct history *history)
+{
+	struct kv_op ops[2];
+	struct kv_txn txn = {.success = ops, .success_count = 1 + one_in(history, 5), .as_etcd = !one_in(history, 15)};
+	struct key *now = history->at[++history->revision];
+	size_t first = random_below(&history->random, KEYS);
+	memcpy(now, history->at[history->revision - 1], sizeof *history->at);
+	for (size_t at = 0; at < txn.success_count; at++) {
+		size_t index = (first + at) % KEYS;
+		bool was_file = now[index].is_file;
+		ops[at] = random_op(history, index, &now[index]);
+		history->must_last[history->revision] |=
+		    was_file || now[index].is_file || (!txn.as_etcd && names[index][0] == '/');
+	}
+	struct kv_result *result = fixture_txn(&history->fixture, &txn);
+	assert_int_equal(result->err, ERR_OK);
+	assert_int_equal(result->revision, history->revision);
+	kv_result_free(result);
+}
+
+/* ---- what readers see ---- */
+
+/* A transient key may be missing before the forgotten revision, but it never shows a version that it did not have. */
+static void check_revision(struct history *history, struct kv_view *view, int64_t revision, struct buffer *seen)
+{
+	struct arena *arena = &history->fixture.arena;
+	const struct kv_range_request request = {.range = {B("\0"), B("\0")}, .revision = revision, .keys_only = true};
+	struct kv_response range;
+	size_t found = 0;
+	assert_int_equal(kv_range(view, &request, arena, &range), ERR_OK);
+	for (size_t index = 0; index < KEYS; index++) {
+		const struct key *key = &history->at[revision][index];
+		struct kv_record record;
+		enum err err = kv_look_at(view, bytes_of_string(names[index]), revision, arena, &record);
+		buffer_put_u8(seen, err == ERR_OK);
+		if (err != ERR_OK) {
+			assert_int_equal(err, ERR_NOT_FOUND);
+			assert_true(key->mod == 0 || (!key->is_file && revision < kv_view_forgotten(view)));
+			continue;
+		}
+		assert_int_equal(record.mod_revision, key->mod);
+		assert_true(found < range.record_count && range.records[found++].mod_revision == key->mod);
+		if (record.is_gone) {
+			assert_true(!key->is_file && revision < kv_view_etcd_compacted(view));
+			continue;
+		}
+		assert_int_equal(kv_content(view, arena, &record), ERR_OK);
+		assert_bytes(record.value, value_of(history, key->written));
+	}
+	assert_int_equal(found, range.record_count);
+}
+
+static bool check_change(struct history *history, struct kv_view *view, int64_t revision)
+{
+	struct kv_change change;
+	assert_int_equal(fixture_change_from(view, revision, &history->fixture.arena, &change), ERR_OK);
+	bool is_kept = change.revision == revision && change.event_count != 0;
+	assert_true(is_kept || (!history->must_last[revision] && revision < kv_view_forgotten(view)));
+	return is_kept;
+}
+
+/* Returns a summary of what may differ from the history. */
+static struct bytes check_all(struct history *history, struct fixture *fixture)
+{
+	struct kv_view *view = kv_view_open(fixture->kv);
+	AUTO_BUFFER struct buffer seen;
+	int64_t before_ns = INT64_MIN, time_ns;
+	size_t gaps = 0;
+	buffer_init(&seen, SIZE_MAX);
+	for (int64_t at = state_first_change(&view->state); at <= history->revision; at++) {
+		check_revision(history, view, at, &seen);
+		bool is_kept = check_change(history, view, at);
+		buffer_put_u8(&seen, is_kept);
+		gaps += !is_kept;
+		assert_int_equal(kv_revision_time(view, at, &time_ns), ERR_OK);
+		assert_true(time_ns >= before_ns);
+		before_ns = time_ns;
+	}
+	history->gaps = gaps > history->gaps ? gaps : history->gaps;
+	kv_view_close(view);
+	return arena_dup(&history->fixture.arena, buffer_bytes(&seen));
+}
+
+/* Only a view from after the sweep shows its work. */
+static void await_sweep(struct fixture *fixture)
+{
+	fixture_reopen(fixture);
+	kv_sweep_await(fixture->kv);
+	while (kv_swept(fixture->kv) < 0)
+		sched_yield();
+	kv_sweep_leave(fixture->kv);
+	fixture_reopen(fixture);
+}
+
+static size_t count_rows(struct fixture *fixture, enum family family)
+{
+	struct kv_view *view = kv_view_open(fixture->kv);
+	struct walk walk;
+	size_t count = 0;
+	view_walk(view, family, BYTES_NONE, &walk);
+	for (walk_seek(&walk, BYTES_NONE); walk_at_row(&walk); walk_next(&walk))
+		count++;
+	walk_close(&walk);
+	kv_view_close(view);
+	return count;
+}
+
+/* ---- backups ---- */
+
+static void restore(struct fixture *fixture, enum load_revisions revisions, struct fixture *ret_copy)
+{
+	static const struct kv_member alone = {.id = 77, .name = "new", .peer_urls = "tcp://new:1", .client_urls = ""};
+	*ret_copy = (struct fixture){.term = 1, .law = &law};
+	arena_init(&ret_copy->arena);
+	assert_in_range(snprintf(ret_copy->directory, sizeof ret_copy->directory, "%.50s/copy", fixture->directory), 1,
+	                sizeof ret_copy->directory - 1);
+	const struct load_options options = {.directory = ret_copy->directory,
+	                                     .memory_bytes = MEMORY_BYTES,
+	                                     .revisions = revisions,
+	                                     .member = &alone,
+	                                     .config_payload = B("config"),
+	                                     .now_ns = 1};
+	struct kv_view *view = kv_view_open(fixture->kv);
+	struct dump *dump = dump_open(view, true);
+	struct load *load;
+	struct load_place place;
+	assert_int_equal(load_open(&options, &load), ERR_OK);
+	for (struct dump_row row; dump_next(dump, &row) == ERR_OK;)
+		assert_int_equal(load_row(load, &row), ERR_OK);
+	assert_int_equal(load_finish(load, &place), ERR_OK);
+	dump_close(dump);
+	kv_view_close(view);
+	fixture_start(ret_copy);
+}
+
+static void check_backup(struct history *history, struct bytes seen, uint64_t sum)
+{
+	struct fixture copy;
+	restore(&history->fixture, LOAD_REVISIONS_KEPT, &copy);
+	assert_true(bytes_equal(check_all(history, &copy), seen));
+	assert_int_equal(fixture_sum(&copy, SIZE_MAX), sum);
+	fixture_close(&copy);
+}
+
+static void check_restore_after_a_loss(struct history *history)
+{
+	struct fixture copy;
+	struct kv_change change;
+	restore(&history->fixture, LOAD_REVISIONS_ABOVE, &copy);
+	assert_true(fixture_revision(&copy) >= history->revision + LOAD_REVISION_GAP);
+	struct bytes seen = check_all(history, &copy);
+	uint64_t sum = fixture_sum(&copy, SIZE_MAX);
+	await_sweep(&copy);
+	assert_true(bytes_equal(check_all(history, &copy), seen));
+	assert_int_equal(fixture_sum(&copy, SIZE_MAX), sum);
+	struct kv_view *view = kv_view_open(copy.kv);
+	struct kv_changes *log = kv_changes_open_complete(view);
+	assert_int_equal(kv_changes_from(log, history->revision + 1, &change), ERR_COMPACTED);
+	assert_int_equal(kv_view_etcd_compacted(view), kv_view_revision(view));
+	kv_changes_close(log);
+	kv_view_close(view);
+	fixture_close(&copy);
+}
+
+/* ---- compactions ---- */
+
+static void compact(struct history *history, int64_t revision, enum caller_kind caller, bool forgets)
+{
+	struct kv_command command = {
+	    .kind = KV_COMMAND_COMPACT, .caller.kind = caller, .compact = {.revision = revision, .forgets = forgets}};
+	struct kv_result *result = fixture_apply(&history->fixture, &command);
+	assert_true(result->err == ERR_OK || result->err == ERR_COMPACTED);
+	kv_result_free(result);
+}
+
+static void step_compact(struct history *history)
+{
+	struct fixture *fixture = &history->fixture;
+	uint64_t revisions = (uint64_t)history->revision;
+	if (one_in(history, 3))
+		compact(history, history->revision, CALLER_CLIENT, false);
+	if (one_in(history, 3))
+		compact(history, 1 + (int64_t)random_below(&history->random, 1 + revisions / 2), CALLER_ETCFS, false);
+	compact(history, history->revision - (int64_t)random_below(&history->random, 1 + revisions / 8), CALLER_CLIENT,
+	        true);
+	struct bytes seen = check_all(history, fixture);
+	uint64_t sum = fixture_sum(fixture, SIZE_MAX);
+	bool is_backed_up_early = one_in(history, 2);
+	if (is_backed_up_early)
+		check_backup(history, seen, sum);
+	await_sweep(fixture);
+	assert_true(bytes_equal(check_all(history, fixture), seen));
+	assert_int_equal(fixture_sum(fixture, 1000), sum);
+	if (!is_backed_up_early)
+		check_backup(history, seen, sum);
+}
+
+static struct history *history_new(uint64_t seed)
+{
+	struct history *history = memory_new(sizeof *history);
+	random_init(&history->random, seed);
+	history->revision = 1;
+	fixture_open(&history->fixture);
+	history->fixture.law = &law;
+	fixture_reopen(&history->fixture);
+	return history;
+}
+
+static void history_free(struct history *history)
+{
+	fixture_close(&history->fixture);
+	free(history);
+}
+
+/* No row may be left behind because the change that would have deleted it is gone. */
+static void check_nothing_leaks(struct history *history)
+{
+	struct fixture *fixture = &history->fixture;
+	assert_int_equal(FIXTURE_OPS(fixture, DELETE(.range = {B("\0"), B("\0")})), ERR_OK);
+	assert_int_equal(FIXTURE_OPS(fixture, PUT(.key = B("/last"), .attr = B("attr"))), ERR_OK);
+	assert_int_equal(fixture_compact(fixture, fixture_revision(fixture)), ERR_OK);
+	await_sweep(fixture);
+	assert_int_equal(count_rows(fixture, FAMILY_PAST), 0);
+	assert_int_equal(count_rows(fixture, FAMILY_CHANGES), 1);
+}
+
+static void run_seed(uint64_t seed)
+{
+	struct history *history = history_new(seed);
+	for (int step = 1; step <= STEPS; step++) {
+		step_change(history);
+		if (step % 60 == 0)
+			step_compact(history);
+		arena_reset(&history->fixture.arena);
+	}
+	assert_true(history->gaps > 10);
+	check_restore_after_a_loss(history);
+	check_nothing_leaks(history);
+	history_free(history);
+}
+
+static void files_keep_their_history_across_gaps(void **state)
+{
+	const char *first = getenv("SEED"), *count = getenv("SEEDS"); /* for a long run by hand */
+	uint64_t seed = first != NULL ? strtoull(first, NULL, 10) : 1;
+	for (uint64_t end = seed + (count != NULL ? strtoull(count, NULL, 10) : 3); seed < end; seed++) {
+		printf("seed %llu\n", (unsigned long long)seed);
+		run_seed(seed);
+	}
+}
+
+static void fleeting_changes_leave_no_rows(void **state)
+{
+	struct history *history = history_new(1);
+	struct fixture *fixture = &history->fixture;
+	for (int turn = 1; turn <= 1000; turn++) {
+		fixture->term += turn == 333;
+		assert_int_equal(fixture_put(fixture, "lock", value_of(history, turn)), ERR_OK);
+		if (turn % 20 == 0)
+			assert_int_equal(fixture_delete(fixture, "lock"), ERR_OK);
+		if (turn % 500 == 0)
+			assert_int_equal(FIXTURE_OPS(fixture, PUT(.key = B("/file"), .attr = B("attr"))), ERR_OK);
+	}
+	compact(history, fixture_revision(fixture), CALLER_CLIENT, true);
+	await_sweep(fixture);
+	assert_int_equal(count_rows(fixture, FAMILY_PAST), 2);        /* what the first change of each term has put */
+	assert_int_equal(count_rows(fixture, FAMILY_CHANGES), 2 + 2); /* these, and the changes of the file */
+	history_free(history);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(files_keep_their_history_across_gaps),
+	    cmocka_unit_test(fleeting_changes_leave_no_rows),
+	};
+	fixture_version = KV_CLUSTER_NEWEST;
+	return UNIT_RUN(tests);
+}
