@@ -35,8 +35,24 @@ static void generated_count(struct name *name, const struct reload_run *last)
 		name->saved.mark = CAUSE_GENERATED;
 }
 
-/* A reload that writes a new name each time, such as a dated backup, continues the highest count. */
-static void generated_note_change(struct name *name, const struct reload_run *last, uint8_t highest)
+/* A reload that writes a new name each time, such as a dated backup, continues the highest count. A file that appears
+ * just after a reload is more likely an edit, so a held file only makes it a suspect. */
+struct highest {
+	uint8_t during, after;
+};
+
+static struct highest generated_find_highest(const struct names *names)
+{
+	struct highest highest = {0};
+	FOR_EACH_NAME(name, names) {
+		bool is_held = name->saved.mark == CAUSE_GENERATED;
+		highest.during = MAX(highest.during, name->saved.rewrites);
+		highest.after = MAX(highest.after, is_held ? GENERATED_SUSPECT - 1 : name->saved.rewrites);
+	}
+	return highest;
+}
+
+static void generated_note_change(struct name *name, const struct reload_run *last, struct highest highest)
 {
 	bool is_near = name_exists(name, SIDE_LOCAL) && name->facts.ctime_ns >= last->began_ns &&
 	               name->facts.ctime_ns <= last->ended_ns + GENERATED_AFTER_NS;
@@ -45,8 +61,8 @@ static void generated_note_change(struct name *name, const struct reload_run *la
 		name->saved.mark = name->saved.mark == CAUSE_GENERATED ? CAUSE_NONE : name->saved.mark;
 		return;
 	}
-	if (name->facts.before.mode == 0 && name->facts.ctime_ns < last->ended_ns)
-		name->saved.rewrites = highest;
+	if (name->facts.before.mode == 0)
+		name->saved.rewrites = name->facts.ctime_ns < last->ended_ns ? highest.during : highest.after;
 	if (name->saved.is_reloaded || name->facts.before.mode == 0 || version_equal(&name->facts.before, &name->base))
 		generated_count(name, last);
 }
@@ -90,9 +106,7 @@ static void generated_note_unchanged(struct names *names, const struct reload_ru
 
 void generated_note(struct names *names, const struct reload_run *last, int64_t now_ns)
 {
-	uint8_t highest = 0;
-	for (size_t at = 0; at < names->count; at++)
-		highest = names->all[at]->saved.rewrites > highest ? names->all[at]->saved.rewrites : highest;
+	const struct highest highest = generated_find_highest(names);
 	FOR_EACH_NAME(name, names) {
 		if (!generated_may_judge(name) || !name->facts.has_changed[SIDE_LOCAL])
 			continue;

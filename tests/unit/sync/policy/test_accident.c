@@ -2,6 +2,7 @@
 /* The pure judgements of a local change: earlier versions, the output of reloads, and revocations. */
 #include "tests/unit/unit.h"
 
+#include <limits.h>
 #include <sys/stat.h>
 
 #include "base/clock.h"
@@ -196,6 +197,45 @@ static void a_file_is_held_only_if_a_reload_after_a_pause_rewrites_it(void **sta
 	assert_int_equal(reloads_until_held(SECOND / 2, busy), 0);
 }
 
+/* Each run leaves a file of a new name. Returns how many of them were free to be published before one was held. */
+static unsigned publish_series(struct names *names, unsigned first, int64_t delay_ns)
+{
+	unsigned published = 0;
+	for (unsigned count = first; count < first + 20; count++) {
+		const struct reload_run run = {10 * SECOND * count, 10 * SECOND * count + SECOND, .was_quiet = true};
+		FOR_EACH_NAME(name, names) {
+			name->saved.is_reloaded = true;
+			name->facts.has_changed[SIDE_LOCAL] = false;
+		}
+		struct name *new = names_get(names, arena_format(names->arena, "/%03u", count));
+		new->facts.ctime_ns = run.began_ns + delay_ns;
+		save(new, SIDE_LOCAL, count);
+		generated_note(names, &run, run.ended_ns + 2 * SECOND);
+		if (new->saved.mark == CAUSE_GENERATED)
+			return published;
+		published += !generated_is_suspect(new);
+		FOR_EACH_NAME(name, names)
+			assert_true(name->saved.mark == CAUSE_GENERATED || generated_is_suspect(name) ||
+			            name->facts.ctime_ns < 10 * SECOND * (first + published));
+	}
+	return UINT_MAX;
+}
+
+static void a_series_of_new_files_is_held(void **state)
+{
+	static const struct {
+		int64_t delay_ns;
+		unsigned at_first, later;
+	} rows[] = {{SECOND / 2, 0, 0}, {3 * SECOND / 2, 7, 0}, {5 * SECOND / 2, UINT_MAX, UINT_MAX}};
+	for (size_t at = 0; at < sizeof rows / sizeof *rows; at++) {
+		AUTO_ARENA struct arena arena = {0};
+		struct names names = {.arena = &arena};
+		assert_int_equal(publish_series(&names, 1, rows[at].delay_ns), rows[at].at_first);
+		assert_int_equal(publish_series(&names, 100, rows[at].delay_ns), rows[at].later);
+		names_fini(&names);
+	}
+}
+
 static void a_revocation_only_drops_lines(void **state)
 {
 	static const char *const revoking[] = {"", "anna\n", "bert", "# anna\n\n bert\r\n"};
@@ -217,6 +257,7 @@ int main(void)
 	    cmocka_unit_test(the_deletion_of_all_files_includes_one_that_may_have_been_published),
 	    cmocka_unit_test(only_the_newest_versions_are_remembered),
 	    cmocka_unit_test(a_file_is_held_only_if_a_reload_after_a_pause_rewrites_it),
+	    cmocka_unit_test(a_series_of_new_files_is_held),
 	    cmocka_unit_test(a_revocation_only_drops_lines),
 	};
 	return UNIT_RUN(tests);
