@@ -30,7 +30,7 @@ struct caller {
 	bool obeys_roles;
 	/* Only for messages: why a local client with uid 0 counts as a stranger. NULL: it is no such client. */
 	const char *unlike_root;
-	struct login_user login; /* only of root on this machine, and only for the history: it gives no rights */
+	struct login_user login; /* only of a user of this machine, and only for the history: it gives no rights */
 };
 
 /* The permissions of files count for these callers. */

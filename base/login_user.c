@@ -12,7 +12,8 @@
 
 enum {
 	LOGIN_USER_KNOWN_MS = 1000,        /* so that a series of saves reads /etc/passwd once */
-	LOGIN_USER_ENTRY_BYTES = 16 << 10, /* for a line of it */
+	LOGIN_USER_KNOWN_MAX = 8,          /* users for whom a thread remembers that */
+	LOGIN_USER_ENTRY_BYTES = 16 << 10, /* for a line of /etc/passwd */
 	LOGIN_USER_STATUS_BYTES = 512,     /* the ids are near its beginning */
 	LOGIN_USER_VECTOR_WORDS = 128,
 };
@@ -67,8 +68,17 @@ bool login_user_find_uid(int32_t thread, uint32_t *ret_uid)
 	return true;
 }
 
-/* getpwuid(3) could wait for a network or the mount. The users that it would add are the same on all machines, so those
- * who show a change can look them up. */
+/* systemd-logind has a file for each user who is logged in, even if a directory server has the account. */
+static struct login_user login_user_ask_logind(uint32_t uid)
+{
+	char path[48], text[LOGIN_USER_STATUS_BYTES];
+	snprintf(path, sizeof path, "/run/systemd/users/%u", uid);
+	const char *line = file_peek(path, text, sizeof text) != 0 ? strstr(text, "\nNAME=") : NULL;
+	const char *name = line != NULL ? line + strlen("\nNAME=") : "";
+	return login_user_named(uid, bytes_of(name, strcspn(name, "\n")));
+}
+
+/* getpwuid(3) could wait for a network or the mount. */
 static struct login_user login_user_look_up(uint32_t uid)
 {
 	bool is_local = path_is_on_disk("/etc") && path_is_on_disk("/etc/passwd");
@@ -76,24 +86,32 @@ static struct login_user login_user_look_up(uint32_t uid)
 	char memory[LOGIN_USER_ENTRY_BYTES];
 	struct passwd entry, *found = NULL;
 	if (file == NULL)
-		return (struct login_user){.uid = uid};
+		return login_user_ask_logind(uid);
 	while (fgetpwent_r(file, &entry, memory, sizeof memory, &found) == 0 && found->pw_uid != uid)
 		;
 	fclose(file);
-	return login_user_named(uid, found != NULL ? bytes_of_string(found->pw_name) : BYTES_NONE);
+	return found != NULL ? login_user_named(uid, bytes_of_string(found->pw_name)) : login_user_ask_logind(uid);
+}
+
+struct login_user login_user_of_account(uint32_t uid)
+{
+	static _Thread_local struct {
+		struct login_user user;
+		uint64_t until_ms;
+	} known[LOGIN_USER_KNOWN_MAX];
+	if (uid == 0)
+		return (struct login_user){0};
+	size_t at = uid % LOGIN_USER_KNOWN_MAX;
+	uint64_t now_ms = clock_steady_ms();
+	if (known[at].user.uid != uid || now_ms >= known[at].until_ms) {
+		known[at].user = login_user_look_up(uid);
+		known[at].until_ms = now_ms + LOGIN_USER_KNOWN_MS;
+	}
+	return known[at].user;
 }
 
 struct login_user login_user_of(int32_t thread)
 {
-	static _Thread_local struct login_user last;
-	static _Thread_local uint64_t last_until_ms;
 	uint32_t uid;
-	if (!login_user_find_uid(thread, &uid) || uid == 0)
-		return (struct login_user){0};
-	uint64_t now_ms = clock_steady_ms();
-	if (last.uid != uid || now_ms >= last_until_ms) {
-		last = login_user_look_up(uid);
-		last_until_ms = now_ms + LOGIN_USER_KNOWN_MS;
-	}
-	return last;
+	return login_user_of_account(login_user_find_uid(thread, &uid) ? uid : 0);
 }

@@ -7,6 +7,9 @@
  * audit_set_loginuid_perm()), so the account of a service could name anybody. Therefore ask only about root's
  * processes, which can forge everything anyway. A setuid program such as chsh(1) is root's, too, but has the loginuid
  * of whoever started it. So that counts only if it is that user's own.
+ *
+ * For a process of any other user, the person is that user. Either way, a change stores the name, because the uid may
+ * be somebody else's by the time that the history is read.
  */
 #pragma once
 
@@ -37,6 +40,8 @@ static inline struct login_user login_user_named(uint32_t uid, struct bytes name
  * exists, because ids are reused. It must not be in execve(2) and waiting for the caller, as it may be for a flush on
  * the mount. False: it has exited. ON_ANY_THREAD */
 bool login_user_find_uid(int32_t thread, uint32_t *ret_uid);
-/* Of a thread or a process of root. The same applies. The name is from /etc/passwd, unless that could be on the mount.
- * Waits for no network and no FUSE filesystem. ON_ANY_THREAD */
+/* Of a thread or a process of root. The same applies. ON_ANY_THREAD */
 struct login_user login_user_of(int32_t thread);
+/* The name is from /etc/passwd, unless that could be on the mount, or else from systemd-logind. Waits for no network
+ * and no FUSE filesystem. ON_ANY_THREAD */
+struct login_user login_user_of_account(uint32_t uid);

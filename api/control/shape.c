@@ -77,8 +77,13 @@ static Etcfs__Control__Author *shape_author(const struct kv_author *author, stru
 
 Etcfs__Control__Change *shape_change(struct kv_view *view, const struct kv_change *change, struct arena *arena)
 {
-	const struct kv_author login = {
-	    .is_known = change->login.uid != 0, .uid = change->login.uid, .name = bytes_of_string(change->login.name)};
+	/* Only root acts for somebody else. Another user's login is just the name of the account. */
+	struct kv_author author = change->author;
+	if (author.uid != 0 && author.name.size == 0)
+		author.name = bytes_of_string(change->login.name);
+	const struct kv_author login = {.is_known = change->login.uid != 0 && author.uid == 0,
+	                                .uid = change->login.uid,
+	                                .name = bytes_of_string(change->login.name)};
 	Etcfs__Control__Change *message = arena_take(arena, sizeof *message);
 	*message = (Etcfs__Control__Change){
 	    .base = PROTO_BASE(etcfs__control__change),
@@ -86,7 +91,7 @@ Etcfs__Control__Change *shape_change(struct kv_view *view, const struct kv_chang
 	    .time = shape_time(change->time_ns, arena),
 	    .node = shape_member(view, change->proposer, arena),
 	    .event_count = change->event_count,
-	    .author = shape_author(&change->author, arena),
+	    .author = shape_author(&author, arena),
 	    .login = shape_author(&login, arena),
 	};
 	return message;

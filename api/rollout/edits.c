@@ -134,7 +134,8 @@ const char *edits_name_member(struct kv_view *view, uint64_t id, struct arena *a
 
 const char *edits_name_author(const struct kv_author *author, const struct login_user *login, struct arena *arena)
 {
-	struct bytes name = login->uid != 0 ? bytes_of_string(login->name) : author->name;
+	bool is_login = login->uid != 0 && (author->uid == 0 || author->name.size == 0);
+	struct bytes name = is_login ? bytes_of_string(login->name) : author->name;
 	uint32_t uid = login->uid != 0 ? login->uid : idmap_author(author->uid);
 	if (name.size != 0)
 		return visible_line(name, arena);

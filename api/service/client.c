@@ -78,8 +78,7 @@ static struct credentials *client_of_credentials(int fd)
 	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &user, &size) != 0 || user.uid == (uid_t)-1)
 		return NULL;
 	struct caller caller = {.kind = client_kind(user.uid), .uid = user.uid, .gid = user.gid};
-	if (user.uid == 0)
-		caller.login = client_login(fd, user.pid);
+	caller.login = user.uid == 0 ? client_login(fd, user.pid) : login_user_of_account(user.uid);
 	/* unix(7) does not mention it: without room it fails with ERANGE, and tells the size */
 	if (user.uid == 0 || getsockopt(fd, SOL_SOCKET, SO_PEERGROUPS, NULL, &groups_size) == 0)
 		return credentials_new(&caller);
@@ -142,10 +141,12 @@ static void client_search_run(struct aside_work *work)
 	int count = 0, error = client_find_user(search->owner.uid, &user, &memory);
 	if (error == 0)
 		error = client_find_groups(&user, &groups, &count);
-	if (error == 0)
+	if (error == 0) {
 		caller.gid = user.pw_gid;
-	else
+		caller.login = login_user_named(user.pw_uid, bytes_of_string(user.pw_name));
+	} else {
 		log_info("client_groups_unknown", "user=%u reason=\"%s\"", search->owner.uid, strerror(error));
+	}
 	caller.groups = groups;
 	caller.group_count = (size_t)count;
 	search->is_certain = error == 0 || error == ENOENT;

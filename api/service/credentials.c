@@ -38,8 +38,8 @@ struct credentials *credentials_new_client(struct credentials *user, const struc
 	struct credentials *credentials = memory_new(sizeof *credentials);
 	credentials->certificate = credentials_kind(tls, rules->admin_names);
 	bool is_admin = credentials->certificate == TLS_KIND_ADMIN;
-	credentials->caller =
-	    is_admin ? (struct caller){.kind = CALLER_CLIENT, .login = user->caller.login} : user->caller;
+	const struct login_user login = user->caller.uid == 0 ? user->caller.login : (struct login_user){0};
+	credentials->caller = is_admin ? (struct caller){.kind = CALLER_CLIENT, .login = login} : user->caller;
 	credentials->caller.obeys_roles = !is_admin;
 	credentials->user = user;
 	credentials->references = 1;

@@ -2,9 +2,9 @@
 #include "cli/common/authors.h"
 
 #include <inttypes.h>
-#include <pwd.h>
 #include <stdlib.h>
 
+#include "base/caller.h"
 #include "base/proto.h"
 #include "base/visible.h"
 #include "client/node/client.h"
@@ -29,13 +29,17 @@ int author_compare(const Etcfs__Control__Change *one, const Etcfs__Control__Chan
 	return order ?: user_compare(one->login, other->login);
 }
 
-static const char *user_name(const Etcfs__Control__Author *user, struct arena *arena)
+const char *author_stored_name(const Etcfs__Control__Author *user)
 {
 	if (user->name[0] != '\0')
-		return visible_string(user->name, arena);
-	const struct passwd *account = getpwuid(user->uid);
-	return account != NULL ? visible_string(account->pw_name, arena)
-	                       : arena_format(arena, "uid %" PRIu32, user->uid);
+		return user->name;
+	return user->uid == 0 ? "root" : user->uid == CALLER_NOBODY ? "nobody" : "";
+}
+
+static const char *user_name(const Etcfs__Control__Author *user, struct arena *arena)
+{
+	const char *name = author_stored_name(user);
+	return name[0] != '\0' ? visible_string(name, arena) : arena_format(arena, "uid %" PRIu32, user->uid);
 }
 
 const char *author_name(const Etcfs__Control__Change *change, struct arena *arena)

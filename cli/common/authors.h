@@ -7,6 +7,9 @@
 
 /* Orders changes by their authors, as strcmp(3) does. */
 int author_compare(const Etcfs__Control__Change *one, const Etcfs__Control__Change *other);
+/* The name that the user had when the change was made, or "". The uid is never looked up, because it may belong to
+ * somebody else on this machine, or by now. */
+const char *author_stored_name(const Etcfs__Control__Author *user);
 /* "root for alice", with control characters escaped. */
 const char *author_name(const Etcfs__Control__Change *change, struct arena *arena);
 

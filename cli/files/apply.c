@@ -42,7 +42,7 @@ static bool apply_closes_top(const struct change *change)
 	return false;
 }
 
-/* A source can be private by accident, as after `mktemp -d`. Closing the destination would then lock its service out. */
+/* A source can be private by accident, as after `mktemp -d`. Closing the destination may lock its service out. */
 static enum cli_exit apply_show(const struct change *change, struct question *ret_question)
 {
 	const struct change_result *plan = &change->result;

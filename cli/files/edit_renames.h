@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* An editor's copy has only modes, so a file that is renamed there comes back as a new file, without its group and ACL. */
+/* An editor's copy has only modes, so a file renamed there comes back as a new one, without its group and ACL. */
 #pragma once
 
 #include "cli/common/tree_client.h"

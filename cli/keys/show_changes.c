@@ -4,12 +4,12 @@
 
 #include <inttypes.h>
 #include <poll.h>
-#include <pwd.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/clock.h"
 #include "base/proto.h"
+#include "cli/common/authors.h"
 #include "base/visible.h"
 #include "cli/service/followed.h"
 #include "cli/service/reload.h"
@@ -32,9 +32,8 @@ static const char *changes_verb(const Etcfs__Control__Event *event)
 
 static void changes_name_user(Etcfs__Control__Author *author, struct arena *arena)
 {
-	const struct passwd *user = author != NULL && author->name[0] == '\0' ? getpwuid(author->uid) : NULL;
-	if (user != NULL)
-		author->name = arena_dup_string(arena, bytes_of_string(user->pw_name));
+	if (author != NULL)
+		author->name = arena_format(arena, "%s", author_stored_name(author));
 }
 
 void changes_name_users(const Etcfs__Control__Change *change, struct arena *arena)

@@ -4,7 +4,7 @@
 
 #include "api/control/control.h"
 
-/* Gives the users of the change the names that they have on this machine, unless they have one. */
+/* Names root and nobody, whose names a change does not store. */
 void changes_name_users(const Etcfs__Control__Change *change, struct arena *arena);
 /* Prints a line for each event. `left_out` stands for a value that the node has left out. */
 void changes_print(const Etcfs__Control__Change *change, const char *left_out, struct arena *arena);

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "base/login_user.h"
+#include "base/caller.h"
 #include "base/proto.h"
 #include "base/tls/pem.h"
 #include "base/visible.h"
@@ -51,10 +51,12 @@ bool caller_has_made(const struct undo_caller *caller, const Etcfs__Control__Cha
 	uint32_t login = change->login != NULL ? change->login->uid : 0;
 	if (change->author == NULL)
 		return false;
-	if (caller->node == NULL && (caller->name[0] != '\0' || change->author->name[0] != '\0'))
+	/* The name is that of a certificate or an etcd user, unless it belongs to a local account. */
+	bool is_account = change->author->uid != 0 && change->author->uid != CALLER_NOBODY;
+	bool is_named = change->author->name[0] != '\0' && !is_account;
+	if (caller->node == NULL && (caller->name[0] != '\0' || is_named))
 		return strcmp(change->author->name, caller->name) == 0;
-	return change->author->name[0] == '\0' && change->author->uid == geteuid() &&
-	       login == login_user_of(getpid()).uid &&
+	return !is_named && change->author->uid == geteuid() && login == login_user_of(getpid()).uid &&
 	       (login != 0 || caller->node == NULL || strcmp(change->node, caller->node) == 0);
 }
 

@@ -78,8 +78,9 @@ struct call *call_new(struct fs *fs, fuse_req_t req, const struct call_kind *kin
 		call->caller = (struct caller){.kind = CALLER_PROGRAM, .uid = context->uid, .gid = context->gid};
 		if (!call_is_read(call))
 			call->caller = idmap_caller(&call->caller, NULL);
-		if (kind->plan && context->uid == 0) /* now, while the thread waits for the answer */
-			call->caller.login = login_user_of(call->thread);
+		if (kind->plan) /* now, while the thread waits for the answer */
+			call->caller.login =
+			    context->uid == 0 ? login_user_of(call->thread) : login_user_of_account(context->uid);
 		call->umask = context->umask;
 	}
 	atomic_store(&call->references, 1);

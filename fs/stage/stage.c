@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/idmap.h"
 #include "base/memory.h"
 #include "fs/call/call.h"
 #include "fs/lock/lock.h"
@@ -239,8 +240,11 @@ static void stage_set_caller(struct stage *stage, struct caller caller, int32_t 
 {
 	struct unsaved *unsaved = &stage->unsaved;
 	bool is_same = unsaved->thread == thread && unsaved->caller.uid == caller.uid;
-	if (caller.uid == 0)
-		caller.login = is_same ? unsaved->caller.login : login_user_of(thread);
+	if (is_same)
+		caller.login = unsaved->caller.login;
+	else
+		caller.login =
+		    caller.uid == 0 ? login_user_of(thread) : login_user_of_account(idmap_author(caller.uid));
 	unsaved->caller = caller;
 	unsaved->thread = thread;
 }

@@ -132,13 +132,20 @@ static bool audit_has_journal(const struct audit *audit)
 	return audit->options.journal != NULL;
 }
 
-/* If the machine of the change has not named the user, this one may know the name. */
-static struct line_login audit_login(struct audit *audit, const struct login_user *login, struct arena *arena)
+/* A stored uid is never looked up, because it may be somebody else's on this machine, or by now. */
+static const char *audit_stored_name(const struct login_user *login, uint32_t uid, struct arena *arena)
 {
-	if (login->uid == 0)
+	if (login->name[0] != '\0')
+		return arena_format(arena, "%s", login->name);
+	return arena_format(arena, "%" PRIu32, uid);
+}
+
+/* Only root acts for somebody else. */
+static struct line_login audit_login(uint32_t uid, const struct login_user *login, struct arena *arena)
+{
+	if (uid != 0 || login->uid == 0)
 		return (struct line_login){0};
-	const char *name = login->name[0] != '\0' ? login->name : users_name(&audit->users, login->uid);
-	return (struct line_login){.name = arena_dup_string(arena, bytes_of_string(name)), .uid = login->uid};
+	return (struct line_login){.name = audit_stored_name(login, login->uid, arena), .uid = login->uid};
 }
 
 static void audit_put(struct audit *audit, const struct line *line)
@@ -171,14 +178,16 @@ static const char *audit_member(struct kv_view *view, uint64_t id, struct arena 
 }
 
 /* The store keeps no kind of caller. A program on the mount is never a stranger. */
-static const char *audit_author(struct audit *audit, const struct kv_change *change, struct arena *arena)
+static const char *audit_author(const struct kv_change *change, struct arena *arena)
 {
 	if (!change->author.is_known)
 		return NULL;
 	if (change->author.name.size != 0)
 		return arena_dup_string(arena, change->author.name);
+	if (change->author.uid == 0)
+		return "root";
 	bool is_stranger = change->author.uid == CALLER_NOBODY && change->note.size == 0;
-	return is_stranger ? "stranger" : users_name(&audit->users, idmap_author(change->author.uid));
+	return is_stranger ? "stranger" : audit_stored_name(&change->login, idmap_author(change->author.uid), arena);
 }
 
 static enum err audit_add(struct audit *audit, struct kv_view *view, struct kv_changes *log, struct kv_change *change)
@@ -191,11 +200,11 @@ static enum err audit_add(struct audit *audit, struct kv_view *view, struct kv_c
 	if (err != ERR_OK)
 		return err;
 	change->events = events;
-	const struct line_login login = audit_login(audit, &change->login, &arena);
+	const struct line_login login = audit_login(change->author.uid, &change->login, &arena);
 	audit_put(audit, &(struct line){.mark = {change->revision, audit->cluster},
 	                                .time_ns = change->time_ns,
 	                                .node = audit_member(view, change->proposer, &arena),
-	                                .user = audit_author(audit, change, &arena),
+	                                .user = audit_author(change, &arena),
 	                                .uid = idmap_author(change->author.uid),
 	                                .login = login,
 	                                .change = change});
@@ -276,7 +285,7 @@ static enum err audit_write_refusal(struct audit *audit, const struct audit_refu
 {
 	AUTO_ARENA struct arena arena = {0};
 	const struct bytes what = bytes_from(bytes_of(refusal->text, refusal->size), refusal->name_size);
-	const struct line_login login = audit_login(audit, &refusal->login, &arena);
+	const struct line_login login = audit_login(refusal->uid, &refusal->login, &arena);
 	const struct line_call call = {.method = refusal->deed, .what = what};
 	const struct line_refusal refused = {
 	    .deed = refusal->deed, .what = what, .is_method = strcmp(refusal->deed, "call") == 0};

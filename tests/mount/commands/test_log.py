@@ -127,6 +127,21 @@ def nothing_is_invented(cluster):
         expect("login" not in change and "login" not in cluster.audited(revision=change["revision"]), change)
 
 
+def a_user_is_named_when_the_change_is_made(cluster):
+    """The readers' accounts have another name for the uid."""
+    cluster.sh("mkdir -m 777 named; chmod 755 $OUTSIDE; sed s/^games:/newcomer:/ /etc/passwd >$OUTSIDE/passwd; "
+               "echo stranger:x:4242:1::/:/bin/sh >>$OUTSIDE/passwd")
+    for uid, script in (UID, "echo a >named/a; mkdir named/b; etcdctl put /named/c c"), (4242, "echo d >named/d"):
+        cluster.sh(f"setpriv --reuid={uid} --regid={GID} --clear-groups sh -ec '{script}'")
+    read = "unshare --mount sh -ec 'mount --bind $OUTSIDE/passwd /etc/passwd; etcfs log {} /named'"
+    for options in "", "--revisions", "--json":
+        said = cluster.sh(read.format(options))
+        expect("games" in said and "4242" in said and not re.search("newcomer|stranger| for ", said), said)
+    for name in "abc":
+        change = cluster.last(f"/named/{name}")
+        expect(change["author"]["name"] == cluster.audited(revision=change["revision"])["user"] == "games", change)
+
+
 def a_setuid_program_names_only_the_user_who_started_it(cluster):
     code = ("import http.client; open('NAME-file', 'w').write('a'); os.mkdir('NAME-directory'); "
             f"port = http.client.HTTPConnection('127.0.0.1', {cluster[1].client_port}); import base64, json; "
@@ -272,7 +287,8 @@ def a_backup_with_history_keeps_both(cluster):
 if __name__ == "__main__":
     run(Audited(), each_way_to_a_change_names_the_login_user, the_last_writer_counts_also_after_its_exit,
         an_old_process_is_found_behind_its_connection, a_burst_of_connections_costs_few_searches,
-        nothing_is_invented, a_setuid_program_names_only_the_user_who_started_it,
+        nothing_is_invented, a_user_is_named_when_the_change_is_made,
+        a_setuid_program_names_only_the_user_who_started_it,
         calls_and_refusals_name_the_login_user,
         each_command_keeps_its_message, a_long_message_is_refused_before_the_work,
         a_message_is_for_those_who_see_the_whole_change, the_patch_has_each_kind_of_change,
