@@ -18,6 +18,7 @@
 #include "cli/sync/session.h"
 #include "cli/sync/show.h"
 #include "client/terminal/terminal.h"
+#include "sync/round/journal.h"
 #include "sync/round/undo.h"
 #include "sync/service/serve.h"
 
@@ -117,6 +118,7 @@ static enum cli_exit restore_run(struct session *session, const struct synced *s
 	                        .undo = undo,
 	                        .was_unwatched = !serve_is_running()};
 	round_run(round);
+	journal_versions(&undo->past);
 	if (!round_has_local(round) || round_is_first(round))
 		return command_fail(EXIT_FAILED, "%s: %s", synced->path,
 		                    round_has_local(round) ? "it has never been synced" : round_cause(round).text);

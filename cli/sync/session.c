@@ -10,6 +10,7 @@
 #include "cli/sync/show.h"
 #include "client/terminal/question.h"
 #include "client/terminal/terminal.h"
+#include "sync/round/journal.h"
 #include "sync/round/report.h"
 #include "sync/service/serve.h"
 #include "sync/state/lost.h"
@@ -146,6 +147,7 @@ void session_run(struct session *session, const struct synced *synced, enum roun
 		                        .absence = session->absence.text,
 		                        .was_unwatched = !serve_is_running()};
 		round_run(round);
+		journal_versions(round);
 		if (round->waits.code != CAUSE_CHANGING || names_have(&round->state.names, name_is_done) ||
 		    tries == SESSION_TRIES)
 			return;

@@ -59,16 +59,17 @@ struct saved {
 	enum cause_code mark;   /* a hold that the three versions do not explain, such as a suspected accident */
 	uint64_t *earlier;      /* oldest first, freed by names_fini(): sync/policy/earlier.h */
 	uint32_t earlier_count;
-	uint64_t pending_ms; /* since when it has been held or waiting, by the steady clock; 0: it is not */
-	int64_t changed_ns;  /* when the local file got its version; for a directory, its mtime */
-	uint8_t mounts;      /* 1 + the mount points at the name; 0: unknown */
-	uint8_t rewrites;    /* see sync/policy/generated.c */
-	bool is_reloaded;    /* a reload has seen the local version, which is not published yet */
-	bool is_unsynced;    /* it differed at the first listing of the cluster, and has been pending ever since */
-	bool is_default;     /* it is unsynced on a joining machine, so the cluster's version replaces it */
-	bool was_missing;    /* it was created after the first sync, so deleting it returns to an earlier state */
-	bool is_accepted;    /* by etcfs sync accept, so the local file is kept when it is replaced */
-	bool is_copy;        /* it was held as a copy of a template's output, and has differed ever since */
+	uint64_t base_revision; /* at which the cluster got the base, for the journal; 0: unknown */
+	uint64_t pending_ms;    /* since when it has been held or waiting, by the steady clock; 0: it is not */
+	int64_t changed_ns;     /* when the local file got its version; for a directory, its mtime */
+	uint8_t mounts;         /* 1 + the mount points at the name; 0: unknown */
+	uint8_t rewrites;       /* see sync/policy/generated.c */
+	bool is_reloaded;       /* a reload has seen the local version, which is not published yet */
+	bool is_unsynced;       /* it differed at the first listing of the cluster, and has been pending ever since */
+	bool is_default;        /* it is unsynced on a joining machine, so the cluster's version replaces it */
+	bool was_missing;       /* it was created after the first sync, so deleting it returns to an earlier state */
+	bool is_accepted;       /* by etcfs sync accept, so the local file is kept when it is replaced */
+	bool is_copy;           /* it was held as a copy of a template's output, and has differed ever since */
 	enum templating templating;    /* when the cluster last had the file */
 	struct setting_list traces;    /* of all that it has ever rendered to here: client/local/template.h */
 	struct Sync__Account *account; /* see account.proto; NULL for files */
@@ -92,6 +93,7 @@ struct saved {
 		bool is_stuck;             /* it could not be reverted */
 		bool is_unread;            /* the file was no longer `new` when the reload ended */
 		struct version old, new;
+		uint64_t old_revision; /* as base_revision */
 	} tested;
 	bool has_passed;       /* an unpublished local edit has passed the test */
 	struct version passed; /* the version of that edit */

@@ -303,6 +303,9 @@ void policy_end_round(const struct policy *policy)
 			saved->pending_ms = policy->now_ms;
 		if (is_current)
 			memset(&saved->partial, 0, sizeof saved->partial);
+		if (name_is_base(name, SIDE_CLUSTER) || name_is_done(name))
+			saved->base_revision =
+			    name->base.mode != 0 && name_is_base(name, SIDE_CLUSTER) ? saved->stamps[SIDE_CLUSTER] : 0;
 		upgrade_remember(name);
 		saved->is_accepted &= !name_is_same(name);
 		saved->is_copy &= !name_is_same(name);

@@ -167,8 +167,11 @@ static void verify_forget_change(struct names *names)
 /* An edit that has passed during an outage is not the base yet, but it is the version to go back to. */
 static void verify_record(struct name *name, enum side from)
 {
-	if (!name_is_tested(name))
-		name->saved.tested.old = name->saved.has_passed && from == SIDE_LOCAL ? name->saved.passed : name->base;
+	bool follows_edit = name->saved.has_passed && from == SIDE_LOCAL;
+	if (!name_is_tested(name)) {
+		name->saved.tested.old = follows_edit ? name->saved.passed : name->base;
+		name->saved.tested.old_revision = follows_edit ? 0 : name->saved.base_revision;
+	}
 	name->saved.tested.new = name->at[from];
 	name->saved.tested.is_unread = false;
 	name->saved.tested.is_edit |= from == SIDE_LOCAL;

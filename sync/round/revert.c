@@ -14,6 +14,7 @@
 #include "sync/machine/sshd.h"
 #include "sync/policy/accounts.h"
 #include "sync/policy/earlier.h"
+#include "sync/round/journal.h"
 #include "sync/source/files.h"
 
 enum {
@@ -372,8 +373,11 @@ static void revert_note(struct round *round, struct name *name, const char *kept
 	name->facts.has_changed[SIDE_LOCAL] = false;
 	name->facts.refusals[SIDE_LOCAL] = NO_CAUSE;
 	name->saved.is_reloaded = false;
-	if (reverts && name->saved.tested.is_incoming)
+	if (reverts && name->saved.tested.is_incoming) {
 		name->base = *to;
+		name->saved.base_revision = name->saved.tested.old_revision;
+	}
+	journal_version(round, name, "sync_swapped", to, reverts ? name->saved.tested.old_revision : 0);
 }
 
 static bool revert_has_undone(const struct round *round, const struct name *name)

@@ -86,6 +86,8 @@ int64_t state_full_disk_ns(const struct synced *synced)
 	PLAIN(saved.has_failed, has_failed)                                                                            \
 	PLAIN(saved.is_unsynced, is_unsynced)                                                                          \
 	PLAIN(saved.was_missing, was_missing)                                                                          \
+	PLAIN(saved.base_revision, base_revision)                                                                      \
+	PLAIN(saved.tested.old_revision, tested_old_revision)                                                          \
 	PLAIN(saved.is_default, is_default)                                                                            \
 	PLAIN(saved.is_accepted, is_accepted)                                                                          \
 	PLAIN(saved.conffile.hash, conffile_hash)                                                                      \

@@ -54,6 +54,14 @@ def a_check_that_already_fails_lets_an_undo_through_sync(site):
         expect((a / "app/other").exists(), f"a deletion is not an undo: {said}")
 
 
+def the_journal_has_the_revision_of_each_installed_file(site):
+    with site.syncing(1, APP, "") as (a,):
+        a.sh(f"cd {site[1] / 'app'}; etcfs together . sh -c 'rm other; touch $(seq 30)'")
+        wanted = [f'sync_taken file="/etc/app/{name}" revision={_revision(site)}\n' for name in range(1, 31)]
+        wanted.append('sync_taken file="/etc/app/other" removed=1 revision=')
+        until(lambda: all(line in a.log.read_text() for line in wanted), ARRIVAL_SECONDS, "all files are logged")
+
+
 def restore_names_the_local_edits_that_it_does_not_undo(site):
     with site.machines(1) as (a,):
         a.sh(f"{APP}; {ADD}")

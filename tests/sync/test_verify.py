@@ -89,6 +89,9 @@ def a_bad_change_is_reverted_once_and_a_fix_follows(site):
         save(site[1] / "app/main", "fixed\n")
         a.sh("etcfs rollout --wait /etc/app")
         expect(tree(a / "app") == tree(site[1] / "app"), "the whole change arrives with its fix")
+        logged = re.findall(r'sync_(?:taken|swapped) file="/etc/app/main" revision=(\d+)', a.log.read_text())
+        had = [(site[1] / f".etcfs/at/{revision}/app/main").read_text() for revision in logged]
+        expect(had == ["fatal\n", "good\n", "fixed\n"], f"the log has the revision of each version: {had}")
 
 
 def a_refused_edit_does_not_fail_the_test_of_a_good_change(site):

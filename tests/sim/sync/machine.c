@@ -384,3 +384,11 @@ WRAP(const char *, secrets_find, void)
 WRAP_LOG(log_info)
 WRAP_LOG(log_warn)
 WRAP_LOG(log_error)
+
+WRAP(void, syslog, void)
+{
+}
+
+WRAP(void, __syslog_chk, void)
+{
+}

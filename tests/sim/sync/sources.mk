@@ -8,12 +8,13 @@ SYNC_SIM_PRODUCT_CALLS = \
 	secrets_find secrets_of_machine shell_run template_facts_checksum template_facts_read writers_new
 SYNC_SIM_LIBC_CALLS = \
 	__getcwd_chk __gethostname_chk __open64_2 __openat64_2 __poll_chk __pread64_chk __read_chk __readlink_chk \
-	__readlinkat_chk __realpath_chk _exit access chmod close closedir faccessat fchmod fchmodat fchown fchownat \
+	__readlinkat_chk __realpath_chk __syslog_chk \
+	_exit access chmod close closedir faccessat fchmod fchmodat fchown fchownat \
 	fcntl64 fdopendir flock fopen64 fstat64 fstatat64 fstatfs64 fsync getcwd geteuid getgrgid getgrnam \
 	gethostname getpwnam getpwuid getxattr glob64 inotify_add_watch inotify_init1 isatty lchown lgetxattr link \
 	linkat listxattr lremovexattr lstat64 malloc_trim mkdir mkdirat mknod mknodat open64 openat64 opendir poll \
 	pread64 read readdir64 readlink readlinkat realpath removexattr rename renameat renameat2 setmntent stat64 \
-	statfs64 statvfs64 statx symlink symlinkat syncfs syscall umask unlink unlinkat utimensat write
+	statfs64 statvfs64 statx symlink symlinkat syncfs syscall syslog umask unlink unlinkat utimensat write
 SYNC_SIM_LINK = $(AM_LDFLAGS) $(SYNC_SIM_PRODUCT_CALLS:%=-Wl,--wrap=%) $(SYNC_SIM_LIBC_CALLS:%=-Wl,--wrap=%)
 # The model of the machines and the cluster, which tests/sim/rollout/ uses too.
 SYNC_SIM_SOURCES = \
