@@ -43,6 +43,7 @@ def a_member_has_the_files_of_its_etc(site):
     for machine in site.machines:
         etc.prepare(site, machine)
     site[1].run(f"etcfs setup n1={site[1].address} && systemctl enable --now etcfsd")
+    site[1].run("etcfs owners numbers --yes")
     etc.admit_anna(site)
     for section in ("Set aside each machine's own files", "Import /etc from one machine"):
         follow(site, etc.PAGE, section, machine=1)
@@ -125,7 +126,6 @@ def an_ephemeral_observer_signs_off_only_at_power_off(site):
 @after(a_member_has_the_files_of_its_etc)
 def an_observer_mounts_all_of_etc(site):
     machine = site[3]
-    site[1].run("etcfs owners numbers --yes")
     observe(site, machine, "all", "/")
     follow(site, etc.PAGE, "Set aside each machine's own files", machine=3)
     etc.mount(site, 3)

@@ -262,6 +262,12 @@ def deleting_needs_a_destination_and_a_source(site):
             typed(trial.node, name, "--delete", "--to", "/app", machine.root / "empty", status=1)
 
 
+def the_import_before_a_mount_at_etc_asks_for_numeric_owners(site):
+    with site.machines(1) as (machine,):
+        said = machine.sh("etcfs import /etc --to /", 1)
+        expect("etcfs owners numbers" in said and not (site[1] / "passwd").exists(), said)
+
+
 def a_git_repository_counts_as_a_secret(site):
     def attempt(trial):
         said = trial.run()
