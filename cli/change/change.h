@@ -41,7 +41,7 @@ struct change {
 	change_sender *send;
 	void *request;
 	/* The request's field for the guard. If the command has filled it in, the request depends on that older state.
-	 * NULL for an amend, whose base revision is older than any plan, and covers every file that a check may read. */
+	 * NULL for an amend, whose base revision is older than any plan, and covers what a check may read. */
 	Etcfs__Control__Shown **shown;
 	struct bytes path;
 	struct change_files files; /* The files to write. */

@@ -1,175 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Applies plans of many files to a store, and tests their guards. */
-#include "store/subtree/match.h"
-
-#include <stdio.h>
-#include <stdlib.h>
-
-#include "base/file.h"
-#include "base/limits.h"
-#include "tests/support/solo.h"
-#include "tests/unit/unit.h"
-
-struct world {
-	char directory[40];
-	struct replica *replica;
-	struct arena arena;
-	struct tree_plan plan;
-};
-
-static int setup(void **state)
-{
-	struct world *world = calloc(1, sizeof *world);
-	snprintf(world->directory, sizeof world->directory, "/tmp/etcfs-tree.XXXXXX");
-	assert_non_null(mkdtemp(world->directory));
-	struct replica_options options = {.name = "solo",
-	                                  .data_directory = world->directory,
-	                                  .value_bytes_max = LIMIT_VALUE_BYTES_DEFAULT,
-	                                  .memory_bytes = 8 << 20};
-	assert_int_equal(replica_open(&options, &world->replica), ERR_OK);
-	assert_int_equal(replica_start(world->replica), ERR_OK);
-	arena_init(&world->arena);
-	*state = world;
-	return 0;
-}
-
-static int teardown(void **state)
-{
-	struct world *world = *state;
-	if (world->plan.view)
-		kv_view_close(world->plan.view);
-	replica_stop(world->replica);
-	replica_close(world->replica);
-	assert_int_equal(file_remove_tree(world->directory), ERR_OK);
-	arena_fini(&world->arena);
-	free(world);
-	return 0;
-}
-
-/* ---- functions for the cases ---- */
-
-static int64_t does(struct world *world, struct kv_op op)
-{
-	struct kv_command command = {.kind = KV_COMMAND_TXN, .txn = {.success = &op, .success_count = 1}};
-	struct kv_result *result = solo_apply_remote(world->replica, &command);
-	assert_int_equal(result->err, ERR_OK);
-	int64_t revision = result->revision;
-	kv_result_free(result);
-	return revision;
-}
-
-static int64_t makes(struct world *world, const char *key, uint32_t mode, const char *value)
-{
-	struct attr attr = {.mode = mode, .uid = 5, .gid = 6};
-	return does(world, (struct kv_op){.kind = KV_PUT,
-	                                  .put = {.key = bytes_of_string(key),
-	                                          .value = bytes_of_string(value),
-	                                          .attr = attr_encode(&attr, &world->arena)}});
-}
-
-static int64_t file(struct world *world, const char *key, const char *value)
-{
-	return makes(world, key, S_IFREG | 0644, value);
-}
-
-static int64_t client(struct world *world, const char *key, const char *value)
-{
-	return does(
-	    world,
-	    (struct kv_op){.kind = KV_PUT,
-	                   .put = {.key = bytes_of_string(key), .value = bytes_of_string(value), .keep_attr = true}});
-}
-
-static int64_t removes(struct world *world, const char *key)
-{
-	return does(world, (struct kv_op){.kind = KV_DELETE, .del.range.start = bytes_of_string(key)});
-}
-
-static int64_t removes_below(struct world *world, const char *prefix)
-{
-	return does(world,
-	            (struct kv_op){.kind = KV_DELETE, .del.range = kv_prefix(bytes_of_string(prefix), &world->arena)});
-}
-
-static uint64_t id_for_another(void *argument)
-{
-	static uint64_t count;
-	(void)argument;
-	return kv_id_own(7, count++);
-}
-
-static struct tree_plan *planning(struct world *world, const char *path)
-{
-	if (world->plan.view)
-		kv_view_close(world->plan.view);
-	tree_plan_init(&world->plan, kv_view_open(replica_kv(world->replica)), bytes_of_string(path), &world->arena);
-	world->plan.now_ns = 99;
-	world->plan.new_id = id_for_another;
-	return &world->plan;
-}
-
-/* Returns whether the guards held. */
-static bool applied(struct world *world)
-{
-	struct kv_command command = {.kind = KV_COMMAND_TXN, .txn = tree_plan_txn(&world->plan)};
-	struct kv_result *result = solo_apply_remote(world->replica, &command);
-	assert_int_equal(result->err, ERR_OK);
-	bool succeeded = result->succeeded;
-	kv_result_free(result);
-	return succeeded;
-}
-
-static void planned_is(struct world *world, const char *expected)
-{
-	static const char letters[] = {
-	    [TREE_ADDED] = '+', [TREE_REMOVED] = '-', [TREE_CHANGED] = '*', [TREE_ATTRIBUTES] = '%'};
-	const char *all = "";
-	for (size_t at = 0; at < world->plan.change_count; at++) {
-		const struct tree_change *change = &world->plan.changes[at];
-		all = arena_format(&world->arena, "%s%c%.*s ", all, letters[change->kind], (int)change->key.size,
-		                   (const char *)change->key.data);
-	}
-	assert_string_equal(all, expected);
-}
-
-static void restores(struct world *world, const char *path, int64_t revision, const char *expected)
-{
-	assert_int_equal(tree_restore(planning(world, path), revision), ERR_OK);
-	planned_is(world, expected);
-}
-
-/* All keys with their values. */
-static void store_is(struct world *world, const char *expected)
-{
-	const char *all = "";
-	struct kv_response response;
-	struct kv_view *view = kv_view_open(replica_kv(world->replica));
-	struct kv_range_request request = {.range = kv_prefix(BYTES_LITERAL("/"), &world->arena)};
-	assert_int_equal(kv_range(view, &request, &world->arena, &response), ERR_OK);
-	kv_view_close(view);
-	for (size_t at = 0; at < response.record_count; at++)
-		all = arena_format(&world->arena, "%s%s=%s ", all,
-		                   arena_dup_string(&world->arena, response.records[at].key),
-		                   arena_dup_string(&world->arena, response.records[at].value));
-	assert_string_equal(all, expected);
-}
-
-static struct kv_record record_at(struct world *world, const char *key)
-{
-	struct kv_record record;
-	struct kv_view *view = kv_view_open(replica_kv(world->replica));
-	assert_int_equal(kv_get(view, bytes_of_string(key), &world->arena, &record), ERR_OK);
-	kv_view_close(view);
-	return record;
-}
-
-static struct attr attr_at(struct world *world, const char *key)
-{
-	struct attr attr;
-	struct kv_record record = record_at(world, key);
-	assert_int_equal(tree_attr(&record, &attr), ERR_OK);
-	return attr;
-}
+#include "tests/unit/store/subtree/tree_world.h"
 
 /* ---- restore ---- */
 
@@ -326,12 +157,6 @@ static void who_was_first_is_noticed(void **state)
 
 /* ---- apply ---- */
 
-static void applies(struct world *world, const char *path, struct tree_apply asked, const char *expected)
-{
-	assert_int_equal(tree_apply(planning(world, path), &asked), ERR_OK);
-	planned_is(world, expected);
-}
-
 static const struct tree_want wants[] = {
     {.key = BYTES_LITERAL("/p/q/"), .mode = S_IFDIR | 0711, .value = BYTES_NONE},
     {.key = BYTES_LITERAL("/p/q/a"), .mode = S_IFREG | 0600, .value = BYTES_LITERAL("A")},
@@ -433,73 +258,6 @@ static void names_of_one_file_become_files_of_their_own(void **state)
 	assert_true(applied(world));
 	store_is(world, "/d/a=1 /d/b=2 /outside=3 ");
 	assert_true(record_at(world, "/d/a").id != record_at(world, "/d/b").id);
-}
-
-static enum err requires(struct world *world, int64_t revision) {
-	return tree_require_directory(planning(world, "/p/q"), BYTES_LITERAL("/p/q/"), revision);
-}
-
-static void what_was_changed_since_the_base_is_refused(void **state)
-{
-	struct world *world = *state;
-	file(world, "/p/q/a", "old");
-	int64_t base = file(world, "/p/q/b", "old");
-	assert_int_equal(requires(world, base), ERR_OK);
-	file(world, "/p/other", "x");
-	file(world, "/p/q/.a.swp", "x");
-	removes(world, "/p/q/.a.swp");
-	assert_int_equal(requires(world, base), ERR_OK);
-	removes(world, "/p/q/a");
-	assert_int_equal(requires(world, base), ERR_CONFLICT);
-	assert_non_null(strstr(world->plan.why, "removed /p/q/a "));
-	base = file(world, "/p/q/a", "new");
-	removes(world, "/p/q/b");
-	assert_int_equal(requires(world, base), ERR_CONFLICT);
-	base = file(world, "/p/q/a", "new");
-	file(world, "/p/q/c", "new");
-	assert_int_equal(requires(world, base), ERR_CONFLICT);
-	assert_non_null(strstr(world->plan.why, "changed /p/q/c "));
-}
-
-static void a_guard_that_overrides_saves_still_notices_a_chmod(void **state)
-{
-	struct world *world = *state;
-	int64_t planned_at = makes(world, "/p/q/a", S_IFREG | 0644, "old");
-	static const struct {
-		uint32_t mode;
-		bool overrides_saves;
-		enum err err;
-	} cases[] = {{0644, false, ERR_CONFLICT}, {0644, true, ERR_OK}, {0600, true, ERR_CONFLICT}};
-	for (size_t at = 0; at < sizeof cases / sizeof *cases; at++) {
-		makes(world, "/p/q/a", S_IFREG | cases[at].mode, "later");
-		assert_int_equal(tree_apply(planning(world, "/p/q"), &asked), ERR_OK);
-		world->plan.overrides_saves = cases[at].overrides_saves;
-		assert_int_equal(tree_check_shown(&world->plan, planned_at), cases[at].err);
-	}
-}
-
-static void setting_the_times_of_a_directory_changes_nothing_else(void **state)
-{
-	struct world *world = *state;
-	const struct tree_want want = {
-	    .key = BYTES_LITERAL("/p/"), .mode = S_IFDIR | 0777, .attr = &(struct attr){.uid = 9, .mtime_ns = 77}};
-	makes(world, "/p/", S_IFDIR | 0700, "");
-	applies(world, "/p", (struct tree_apply){.wants = &want, .count = 1, .existing = true}, "%/p/ ");
-	assert_true(applied(world));
-	const struct attr attr = attr_at(world, "/p/");
-	assert_int_equal(attr.mode, S_IFDIR | 0700);
-	assert_int_equal(attr.uid, 5);
-	assert_int_equal(attr.mtime_ns, 77);
-}
-
-static void an_amend_fails_if_a_file_beside_it_is_saved_after_the_plan(void **state)
-{
-	struct world *world = *state;
-	const struct tree_want want = {.key = BYTES_LITERAL("/p/a"), .mode = S_IFREG | 0644, .attr = &(struct attr){0}};
-	const struct tree_amend amend = {.wants = &want, .count = 1, .base_revision = file(world, "/p/b", "checked")};
-	assert_int_equal(tree_amend(planning(world, "/p"), &amend), ERR_OK);
-	file(world, "/p/b", "unchecked");
-	assert_false(applied(world));
 }
 
 static void more_than_a_transaction_holds_is_refused(void **state)
@@ -820,10 +578,6 @@ int main(void)
 	    CASE(what_is_in_the_way_is_refused_unless_it_may_go),
 	    CASE(directories_that_have_gone_can_be_left_out),
 	    CASE(names_of_one_file_become_files_of_their_own),
-	    CASE(what_was_changed_since_the_base_is_refused),
-	    CASE(a_guard_that_overrides_saves_still_notices_a_chmod),
-	    CASE(setting_the_times_of_a_directory_changes_nothing_else),
-	    CASE(an_amend_fails_if_a_file_beside_it_is_saved_after_the_plan),
 	    CASE(more_than_a_transaction_holds_is_refused),
 	    CASE(a_large_tree_is_divided_where_a_transaction_is_full),
 	    CASE(each_part_removes_only_what_no_part_wants),
