@@ -30,6 +30,7 @@ struct virtual_page {
 	struct {
 		bool is_known;
 		uint32_t uid;
+		int64_t revision;
 		const char *text;
 	} user;
 	struct buffer text;
@@ -171,18 +172,26 @@ static const char *virtual_key(struct virtual_page *page, struct bytes key)
 }
 
 /* " by NAME (UID)", or "" if it is unknown. */
-static const char *virtual_author(struct virtual_page *page, struct kv_view *view, const struct kv_author *author)
+static const char *virtual_author(struct virtual_page *page, struct kv_view *view, const struct kv_change *change)
 {
+	const struct kv_author *author = &change->author;
 	if (!author->is_known)
 		return "";
 	if (author->name.size != 0)
 		return arena_format(page->arena, " by %s", virtual_key(page, author->name));
-	if (!page->user.is_known || page->user.uid != author->uid) {
-		uint32_t uid = idmap_author(author->uid);
-		const char *name = uid != author->uid ? idmap_name(&idmap_of_cluster, IDMAP_USER, uid, page->arena)
-		                                      : page->reader->user(page->reader, view, uid, page->arena);
+	uint32_t uid = idmap_author(author->uid);
+	if (uid != 0 && change->login.name[0] != '\0')
+		return arena_format(page->arena, " by %s (%u)", virtual_key(page, bytes_of_string(change->login.name)),
+		                    uid);
+	/* Any number but root's may have been somebody else's at another revision. */
+	int64_t revision = uid != 0 ? change->revision : kv_view_revision(view);
+	if (!page->user.is_known || page->user.uid != author->uid || page->user.revision != revision) {
+		const char *name = uid != author->uid
+		                       ? idmap_name(&idmap_of_cluster, IDMAP_USER, uid, page->arena)
+		                       : page->reader->user(page->reader, view, uid, revision, page->arena);
 		page->user.is_known = true;
 		page->user.uid = author->uid;
+		page->user.revision = revision;
 		page->user.text = name ? arena_format(page->arena, " by %s (%u)", name, uid)
 		                       : arena_format(page->arena, " by %u", uid);
 	}
@@ -202,7 +211,7 @@ static void virtual_log_move(struct virtual_page *page, struct kv_view *view, co
 	if (virtual_shows(page, view, note->path, change->revision - 1) &&
 	    virtual_shows(page, view, note->to, change->revision))
 		virtual_print(page, "%s %s %s -> %s%s\n", head, moves[note->kind], virtual_key(page, note->path),
-		              virtual_key(page, note->to), virtual_author(page, view, &change->author));
+		              virtual_key(page, note->to), virtual_author(page, view, change));
 }
 
 static void virtual_log_change(struct virtual_page *page, struct kv_view *view, const struct kv_change *change)
@@ -223,7 +232,7 @@ static void virtual_log_change(struct virtual_page *page, struct kv_view *view, 
 			continue;
 		shown++;
 		virtual_print(page, "%s %s %s%s\n", head, is_put ? "put" : "delete",
-		              virtual_key(page, event->record.key), virtual_author(page, view, &change->author));
+		              virtual_key(page, event->record.key), virtual_author(page, view, change));
 	}
 	if (shown == 0 || change->event_count <= VIRTUAL_LOG_EVENTS_MAX)
 		return;

@@ -36,11 +36,12 @@ static const char *passwd_find(char *text, uint32_t uid)
 	return NULL;
 }
 
-const char *reader_user(const struct virtual_reader *reader, struct kv_view *view, uint32_t uid, struct arena *arena)
+const char *reader_user(const struct virtual_reader *reader, struct kv_view *view, uint32_t uid, int64_t revision,
+                        struct arena *arena)
 {
 	struct kv_record passwd;
 	struct bytes key = object_key_in(reader->root_key, BYTES_LITERAL("passwd"), false, arena);
-	if (kv_get(view, key, arena, &passwd) != ERR_OK)
+	if (kv_get_at(view, key, revision, arena, &passwd) != ERR_OK)
 		return NULL;
 	return passwd_find(arena_dup_string(arena, passwd.value), uid);
 }

@@ -8,8 +8,8 @@
 struct virtual_reader {
 	/* May the program know that the key was changed? `revision`: when there was an object with this key. */
 	bool (*sees)(const struct virtual_reader *reader, struct kv_view *view, struct bytes key, int64_t revision);
-	/* The name of a user. NULL: unknown. */
-	const char *(*user)(const struct virtual_reader *reader, struct kv_view *view, uint32_t uid,
+	/* The name that a user had at that revision. NULL: unknown. */
+	const char *(*user)(const struct virtual_reader *reader, struct kv_view *view, uint32_t uid, int64_t revision,
 	                    struct arena *arena);
 	struct caller caller;
 	struct bytes root_key; /* of the mount; ends in '/' */
@@ -19,4 +19,5 @@ struct virtual_reader {
 bool reader_sees(const struct virtual_reader *reader, struct kv_view *view, struct bytes key, int64_t revision);
 /* From the file passwd at the top of the mount, which is /etc/passwd if all of /etc is mounted. Asking the C library
  * would read that file through this mount. */
-const char *reader_user(const struct virtual_reader *reader, struct kv_view *view, uint32_t uid, struct arena *arena);
+const char *reader_user(const struct virtual_reader *reader, struct kv_view *view, uint32_t uid, int64_t revision,
+                        struct arena *arena);

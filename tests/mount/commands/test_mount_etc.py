@@ -122,10 +122,10 @@ def the_mount_comes_with_passwd(machines):
 
 @after(the_mount_comes_with_passwd)
 def the_daemon_does_not_ask_its_mount_for_a_login_user(machines):
-    """So the change has only her uid, and each reader names her."""
+    """Without systemd-logind, the change has only her uid, which no reader looks up."""
     machines.run(logged_in(1000, "echo by anna >/etc/motd"))
     etcfs = shlex.join([str(BUILDDIR / "etcfs"), "--data-dir", str(machines[1].data)])
-    expect("root for anna " in machines.run(f"{etcfs} log -p --limit 1 /motd"), "the log names her")
+    expect("root for " in (said := machines.run(f"{etcfs} log -p --limit 1 /motd")) and "for anna" not in said, said)
     login = json.loads(machines[2].etcfs("log", "--json", "--limit", 1, "/motd"))["login"]
     expect(login["uid"] == 1000 and login["name"] != "anna", f"outside this /etc she is {login}")
 

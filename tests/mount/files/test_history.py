@@ -190,6 +190,7 @@ def the_log_names_the_user_and_hides_private_names(cluster):
     os.mkdir(n1 / "shared")
     os.chmod(n1 / "shared", 0o777)
     expect(as_user(SOMEBODY, save, n1 / "shared/file", "x") == 0, "a user can save a file")
+    save(n1 / "passwd", "root:x:0:0::/:/bin/sh\nsuccessor::12345:12345::/:/bin/sh\n")
     until(lambda: n2.status()["revision"] == now(cluster), 10, "n2 has all changes")
     said = load(n2 / ".etcfs/log")
     expect("put /closed/name by root (0)\n" in said, f"root sees all names, and who changed the files:\n{said}")

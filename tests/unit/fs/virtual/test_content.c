@@ -98,7 +98,8 @@ static bool sees(const struct virtual_reader *reader, struct kv_view *view, stru
 	return !hidden || !bytes_have_prefix(key, bytes_of_string(hidden));
 }
 
-static const char *user(const struct virtual_reader *reader, struct kv_view *view, uint32_t uid, struct arena *arena)
+static const char *user(const struct virtual_reader *reader, struct kv_view *view, uint32_t uid, int64_t revision,
+                        struct arena *arena)
 {
 	return uid == 0 ? "root" : NULL;
 }
