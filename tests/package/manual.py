@@ -95,8 +95,8 @@ def calls(page):
     code = [item.text for item in page.items] + [text.replace("\n", " ") for text in in_sentences]
     for text in code:
         for call in CALL.findall(text.replace("\\\n", " ")):
-            # The options in a quoted check or reload belong to another program.
-            call = re.sub(r"(--check|--reload) '(?![^']*etcfs )[^']*'", r"\1", call)
+            # The options in a quoted check, reload or test belong to another program. CALL can end inside the quotes.
+            call = re.sub(r"(--check|--reload|--test) '(?![^']*etcfs )[^']*('|$)", r"\1", call)
             yield call.replace("'", " ").replace('"', " ").split()
 
 
