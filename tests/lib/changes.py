@@ -3,6 +3,7 @@
 
 import re
 import subprocess
+from functools import partial
 from pathlib import Path
 
 from lib import former
@@ -12,12 +13,15 @@ from lib.harness import BUILDDIR
 OWN_INCLUDE = '^#include "'
 
 
+def _git(source, *words):
+    command = ["git", "-c", "safe.directory=*", "-c", "core.quotePath=false", "-C", source, *words]
+    return subprocess.run(command, capture_output=True, text=True, errors="replace", check=True).stdout
+
+
 def changed_files(source=former.SOURCE, release=former.NEWEST):
     """The paths from the top of the tree, or None without the git history. Uncommitted and untracked files count. A
     file that has only moved does not."""
-    def git(*words):
-        command = ["git", "-c", "safe.directory=*", "-c", "core.quotePath=false", "-C", source, *words]
-        return subprocess.run(command, capture_output=True, text=True, errors="replace", check=True).stdout
+    git = partial(_git, source)
     try:
         # --name-only would disregard -I. In a patch, a file whose changes are all ignored has no +++ line.
         patch = git("diff-index", "--patch", "--unified=0", "--relative", "--find-renames", "-l0", "-I", OWN_INCLUDE,
@@ -26,6 +30,14 @@ def changed_files(source=former.SOURCE, release=former.NEWEST):
     except (FileNotFoundError, subprocess.CalledProcessError):
         return None
     return {*re.findall(r"(?m)^\+\+\+ b/([^\t\n]*)", patch), *untracked.splitlines()}
+
+
+def newest_first(names, source=former.SOURCE, release=former.NEWEST):
+    """Sorts changed files by their last commit. Those with uncommitted changes come first."""
+    listed = _git(source, "diff", "--name-only", "--relative", "HEAD")
+    listed += _git(source, "log", "--name-only", "--relative", "--format=", f"{release}..HEAD")
+    places = {name: place for place, name in enumerate(dict.fromkeys(listed.splitlines()))}
+    return sorted(names, key=lambda name: (places.get(name, -1), name))
 
 
 def sources_of(program, build=BUILDDIR):
