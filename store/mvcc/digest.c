@@ -151,7 +151,7 @@ static void digest_add(struct kv_digest *digest, struct chain *chain, struct ver
 	    record->attr.size,
 	    (uint64_t)(version->is_deletion ? 1 : 0) | (uint64_t)(record->attr_is_older ? 2 : 0),
 	};
-	bool may_be_gone = record->is_ended || chain->revision <= digest->view->state.client_compacted;
+	bool may_be_gone = chain->revision <= digest->view->state.client_compacted;
 	digest->err = record->is_gone ? ERR_OK : kv_content(digest->view, &digest->here, record);
 	if (digest->err != ERR_OK)
 		return;

@@ -60,7 +60,7 @@ def locks_and_clients_leave_only_a_gap(cluster):
         etcdctl.put(node, "/registry/" + "long" * 2000, b"pod")
     inside = etcdctl.put(node, "/registry/gone", b"pod")
     etcdctl.run(node, "del", "/registry/gone")
-    save(node / "gap", "second")
+    node.etcfs("put", "/gap", "second")
     expire(cluster)
     expect(load(node / f".etcfs/at/{inside}/gap") == "first", "a revision in the gap has the files of that time")
     logged = [json.loads(line)["revision"] for line in node.etcfs("log", "--json").splitlines()]
@@ -72,6 +72,8 @@ def locks_and_clients_leave_only_a_gap(cluster):
         seen = [json.loads(watch.stdout.readline())["revision"] for _ in range(2)]
         watch.kill()
     expect(seen == [first, inside + 2], f"a watch of the past sees the changes of the file: {seen}")
+    node.etcfs("undo", "--yes", "--edit", inside + 2, "/gap")
+    expect(load(node / "gap") == "first", "an edit behind the gap can be undone")
 
 
 def the_log_finds_old_changes_behind_many_others(cluster):

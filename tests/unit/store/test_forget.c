@@ -170,7 +170,7 @@ static size_t count_rows(struct fixture *fixture, enum family family)
 	return count;
 }
 
-/* ---- backups ---- */
+/* ---- backups and snapshots ---- */
 
 static void restore(struct fixture *fixture, enum load_revisions revisions, struct fixture *ret_copy)
 {
@@ -227,6 +227,22 @@ static void check_restore_after_a_loss(struct history *history)
 	fixture_close(&copy);
 }
 
+/* A snapshot may be taken in the middle of a sweep, which the other store then finishes. */
+static void check_snapshot(struct history *history, struct bytes seen, uint64_t sum)
+{
+	struct fixture other;
+	struct store_snapshot snapshot;
+	fixture_open(&other);
+	other.law = &law;
+	const char *directory = arena_format(&other.arena, "%s/snapshot", other.directory);
+	assert_int_equal(store_snapshot_make(history->fixture.store, directory, &other.arena, &snapshot), ERR_OK);
+	assert_int_equal(store_snapshot_install(other.store, directory), ERR_OK);
+	await_sweep(&other);
+	assert_true(bytes_equal(check_all(history, &other), seen));
+	assert_int_equal(fixture_sum(&other, SIZE_MAX), sum);
+	fixture_close(&other);
+}
+
 /* ---- compactions ---- */
 
 static void compact(struct history *history, int64_t revision, enum caller_kind caller, bool forgets)
@@ -251,8 +267,7 @@ static void step_compact(struct history *history)
 	struct bytes seen = check_all(history, fixture);
 	uint64_t sum = fixture_sum(fixture, SIZE_MAX);
 	bool is_backed_up_early = one_in(history, 2);
-	if (is_backed_up_early)
-		check_backup(history, seen, sum);
+	(is_backed_up_early ? check_backup : check_snapshot)(history, seen, sum);
 	await_sweep(fixture);
 	assert_true(bytes_equal(check_all(history, fixture), seen));
 	assert_int_equal(fixture_sum(fixture, 1000), sum);

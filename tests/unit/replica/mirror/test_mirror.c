@@ -228,7 +228,8 @@ static void assert_mirrors(struct end *end)
 	struct kv_view *own = kv_view_open(end->fixture.kv), *full = kv_view_open(member.kv);
 	const struct profile profile = profile_of(&member, end->subject.profile);
 	int64_t first = kv_view_compacted(own), last = kv_view_revision(own), time_ns;
-	int64_t some = first + (int64_t)random_below(&chance, (uint64_t)(last - first + 1));
+	int64_t whole = first > kv_view_forgotten(full) ? first : kv_view_forgotten(full);
+	int64_t some = whole + (int64_t)random_below(&chance, (uint64_t)(last - whole + 1));
 	struct store_marks got = {0}, wanted = {0};
 	assert_int_equal(last, kv_view_revision(full));
 	assert_true(first >= kv_view_compacted(full));
@@ -243,6 +244,22 @@ static void assert_mirrors(struct end *end)
 	kv_view_close(full);
 }
 
+static bool is_of_the_client(const struct kv_record *record)
+{
+	return bytes_equal(record->key, B("/a/a/client"));
+}
+
+static void forget_a_change(void)
+{
+	const struct kv_op op = PUT(.key = B("/a/a/client"), .value = B("value"));
+	kv_result_free(fixture_txn(&member, &(struct kv_txn){.success = &op, .success_count = 1, .as_etcd = true}));
+	fixture_put(&member, "/after", "");
+	kv_result_free(fixture_apply(
+	    &member, &(struct kv_command){.kind = KV_COMMAND_COMPACT,
+	                                  .caller.kind = CALLER_CLIENT,
+	                                  .compact = {.revision = fixture_revision(&member), .forgets = true}}));
+}
+
 static void step_by_chance(void)
 {
 	static const char *const profiles[] = {"/a /b/b/c", "/a/a /a/b /a/b. /c/c/c", "/c /b/b", "/a/b/c", ""};
@@ -250,6 +267,8 @@ static void step_by_chance(void)
 	command.session = 0;
 	kv_result_free(fixture_apply(&member, &command));
 	apply_noted(chance_op(&member.arena), "");
+	if (random_below(&chance, 80) == 0)
+		forget_a_change();
 	if (random_below(&chance, 100) == 0)
 		profile_set("web", profiles[random_below(&chance, sizeof profiles / sizeof *profiles)]);
 	if (random_below(&chance, 200) == 0)
@@ -266,8 +285,13 @@ static void step_by_chance(void)
 
 static void a_mirror_has_the_files_and_the_history_of_its_profile(void **state)
 {
+	static struct kv_law law;
+	law = object_law;
+	law.is_transient = is_of_the_client;
 	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
 		random_init(&chance, seed);
+		member.law = &law;
+		fixture_reopen(&member);
 		for (int step = 0; step < STEPS; step++)
 			step_by_chance();
 		teardown(state);
@@ -423,6 +447,18 @@ static void a_value_that_a_client_has_compacted_causes_a_snapshot(void **state)
 	FOLLOW(&web, &member);
 	assert_int_equal(web.fixture.replaced_count, 2);
 	assert_bytes(fixture_get(&web.fixture, "/registry/k").value, "two");
+}
+
+static void a_forgotten_change_causes_a_snapshot(void **state)
+{
+	static const struct kv_law law = {.is_transient = is_of_the_client};
+	member.law = &law;
+	fixture_reopen(&member);
+	FOLLOW(&web, &member);
+	forget_a_change();
+	FOLLOW(&web, &member);
+	assert_int_equal(web.fixture.replaced_count, 2);
+	assert_bytes(fixture_get(&web.fixture, "/a/a/client").value, "value");
 }
 
 static void a_directory_keeps_its_id_over_renames_and_snapshots(void **state)
@@ -636,6 +672,7 @@ int main(void)
 	    CASE(changes_elsewhere_only_move_the_revision),
 	    CASE(a_watch_can_begin_at_the_revision_of_a_snapshot),
 	    CASE(a_value_that_a_client_has_compacted_causes_a_snapshot),
+	    CASE(a_forgotten_change_causes_a_snapshot),
 	    CASE(a_directory_keeps_its_id_over_renames_and_snapshots),
 	    CASE(a_store_that_has_lost_a_row_is_replaced),
 	    CASE(changes_end_at_the_revision_asked_for),
