@@ -78,8 +78,9 @@ class Service:
         way.install(f"/etc/systemd/system/{self.name}.service",
                     UNIT.format(name=self.name, folder=self.folder, more=self.fill("\n".join(lines))))
         self.editor.run(f"mkdir {self.saved} && echo first >{self.saved}/conf")
-        if isinstance(way, Fleet):
+        if way.name == "n3":  # A change of its profile makes an observer's watchers run, also those of other cases.
             self.editor.run(f"etcfs profile add web /{self.name}")
+        if isinstance(way, Fleet):
             self.wait(f"grep first {self.saved}/conf", "its file has arrived")
         self.run("mkdir DIR && echo first >DIR/conf && " * way.is_copy + "systemctl enable --now NAME")
         self.wait_loaded("first")
