@@ -297,7 +297,7 @@ static bool record_is_sound(const struct state *state, const struct kv_record *r
 	       (!record->is_hidden || layout_is_directory(record->key)) &&
 	       (record->content == 0 || state->version >= KV_CLUSTER_FOLDERS) &&
 	       (!record->is_gone || state->version >= KV_CLUSTER_KEPT) &&
-	       (!(record->is_fleeting || record->is_ended) || state->version >= KV_CLUSTER_SAFE);
+	       (!(record->is_clients || record->is_fleeting || record->is_ended) || state->version >= KV_CLUSTER_SAFE);
 }
 
 static enum err load_attach(struct load *load, const struct kv_record *record)

@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/memory.h"
 #include "store/mvcc/content.h"
+#include "store/mvcc/fleeting.h"
 #include "store/mvcc/link.h"
 #include "store/mvcc/tree.h"
 
@@ -317,28 +318,6 @@ void edit_count_older(struct batch *batch, const struct slot *slot)
 	edit_count(&batch->state, slot);
 }
 
-/* A content that the record got from an older one may be part of a file's history. */
-static bool edit_may_forget(const struct edit *edit, const struct kv_record *record)
-{
-	bool shares_content = record->content != 0 && content_revision(record->content) != record->mod_revision;
-	return kv_is_transient(edit->batch->base, record) && !record->is_linked && !shares_content &&
-	       !(edit->is_of_files && bytes_have_prefix(record->key, BYTES_LITERAL("/")));
-}
-
-/* The first change of each term lasts, because its time reveals it if the cluster's disks were rolled back. */
-static bool edit_is_fleeting(const struct edit *edit)
-{
-	const struct state *state = &edit->batch->state;
-	bool is = state->version >= KV_CLUSTER_SAFE && state->lasting_term == state->term;
-	for (size_t i = 0; is && i < edit->count; i++) {
-		const struct slot *slot = edit->touched[i];
-		bool has_record = slot->live || slot->brief_of != NULL;
-		is = (!slot->was_live || edit_may_forget(edit, &slot->was)) &&
-		     (!has_record || edit_may_forget(edit, &slot->record));
-	}
-	return is;
-}
-
 /* Does the change carry the previous record? Not if a key becomes a new one (a folder, then a client's key): a scan of
  * an older revision finds such a key only in `past`. And not if the record must outlast the change. */
 static bool edit_carries(const struct edit *edit, const struct slot *slot)
@@ -463,7 +442,7 @@ bool edit_settle(struct edit *edit, struct kv_change *change)
 	struct kv_event *events = arena_take(&batch->arena, edit->count * sizeof *events);
 	size_t count = 0;
 	links_settle(edit);
-	change->is_fleeting = edit->is_fleeting = edit_is_fleeting(edit);
+	change->is_fleeting = edit->is_fleeting = fleeting_judge(edit);
 	uint32_t crc = edit_settle_slots(edit, events, &count);
 	struct bytes drops = contents_dropped(edit);
 	edit_settle_tree(edit);

@@ -136,8 +136,8 @@ int64_t kv_view_complete_from(const struct kv_view *view)
 
 bool kv_is_transient(const struct kv_view *view, const struct kv_record *record)
 {
-	return !record->is_hidden && view->law != NULL && view->law->is_transient != NULL &&
-	       view->law->is_transient(record);
+	bool has_rule = view->law != NULL && view->law->is_transient != NULL;
+	return record->is_clients || (!record->is_hidden && has_rule && view->law->is_transient(record));
 }
 
 void record_drop_value(struct kv_record *record)

@@ -50,6 +50,7 @@ def only_the_files_of_members_outlast_the_retention(cluster):
 def locks_and_clients_leave_only_a_gap(cluster):
     node = cluster[1]
     counted = int(node.status()["history"]["bytes"])
+    sh(f"install -d -o {USER} -m 700 service", cwd=node.mount)
     save(node / "gap", "first")
     first = etcdctl.revision(node)
     with open(node / "gap", encoding="utf-8") as file:
@@ -57,7 +58,7 @@ def locks_and_clients_leave_only_a_gap(cluster):
             fcntl.flock(file, fcntl.LOCK_EX)
             fcntl.flock(file, fcntl.LOCK_UN)
     for _ in range(8):
-        etcdctl.put(node, "/registry/" + "long" * 2000, b"pod")
+        etcdctl.put(node, "/service/" + "long" * 2000, b"leader")
     inside = etcdctl.put(node, "/registry/gone", b"pod")
     etcdctl.run(node, "del", "/registry/gone")
     node.etcfs("put", "/gap", "second")
@@ -74,6 +75,14 @@ def locks_and_clients_leave_only_a_gap(cluster):
     expect(seen == [first, inside + 2], f"a watch of the past sees the changes of the file: {seen}")
     node.etcfs("undo", "--yes", "--edit", inside + 2, "/gap")
     expect(load(node / "gap") == "first", "an edit behind the gap can be undone")
+
+
+def root_keeps_the_history_of_a_key_that_no_program_writes(cluster):
+    node = cluster[1]
+    old = etcdctl.put(node, "/by-hand", b"old")
+    etcdctl.put(node, "/by-hand", b"new")
+    expire(cluster)
+    expect(node.etcfs("get", "--revision", old, "/by-hand").strip() == "old", "the old value is there")
 
 
 def the_log_finds_old_changes_behind_many_others(cluster):
@@ -142,6 +151,7 @@ if __name__ == "__main__":
     run_groups(Group(ObservedCluster(1, auto_compaction_retention="1s", history="1h", history_bytes=HISTORY_BYTES,
                                      quota_backend_bytes="4MiB"),
                      only_the_files_of_members_outlast_the_retention, locks_and_clients_leave_only_a_gap,
+                     root_keeps_the_history_of_a_key_that_no_program_writes,
                      the_log_finds_old_changes_behind_many_others, the_size_limits_the_history_without_an_alarm),
                Group(ObservedCluster(1, history_bytes=HISTORY_BYTES),
                      health_names_the_busiest_writer_before_the_history_is_cut,

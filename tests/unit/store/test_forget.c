@@ -329,6 +329,40 @@ static void files_keep_their_history_across_gaps(void **state)
 	}
 }
 
+static bool is_shared(const struct kv_record *record)
+{
+	return record->is_open;
+}
+
+static bool put_is_transient(struct fixture *fixture, const char *key, uint32_t uid, int64_t lease)
+{
+	const struct kv_op op = PUT(.key = bytes_of_string(key), .lease = lease, .keep_attr = true, .closes = true);
+	struct kv_command command = {.kind = KV_COMMAND_TXN,
+	                             .caller = {.kind = CALLER_PROGRAM, .uid = uid},
+	                             .txn = {.success = &op, .success_count = 1, .as_etcd = true}};
+	kv_result_free(fixture_apply(fixture, &command));
+	const struct kv_record record = fixture_get(fixture, key);
+	assert_false(record.is_open);
+	return record.is_clients;
+}
+
+static void the_keys_of_programs_are_transient(void **state)
+{
+	static const struct kv_law sharing = {.is_transient = is_shared};
+	struct fixture *fixture = *state;
+	fixture->law = &sharing;
+	fixture_reopen(fixture);
+	assert_int_equal(fixture_grant(fixture, 5, 60), ERR_OK);
+	assert_int_equal(FIXTURE_OPS(fixture, PUT(.key = B("/file"), .attr = B("attr"))), ERR_OK);
+	assert_false(put_is_transient(fixture, "/file", 1000, 5));
+	assert_true(put_is_transient(fixture, "/user", 1000, 0));
+	assert_true(put_is_transient(fixture, "/leased", 0, 5));
+	for (int version = 1; version <= 1001; version++)
+		assert_int_equal(put_is_transient(fixture, "/root", 0, 0), version > 1000);
+	assert_int_equal(FIXTURE_OPS(fixture, MOVE("/user", "/moved")), ERR_OK);
+	assert_false(fixture_get(fixture, "/moved").is_clients);
+}
+
 static void fleeting_changes_leave_no_rows(void **state)
 {
 	struct history *history = history_new(1);
@@ -352,6 +386,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(files_keep_their_history_across_gaps),
+	    FIXTURE_TEST(the_keys_of_programs_are_transient),
 	    cmocka_unit_test(fleeting_changes_leave_no_rows),
 	};
 	fixture_version = KV_CLUSTER_NEWEST;
