@@ -60,7 +60,7 @@ static void target_end(int number)
 
 static enum cli_exit target_fail(const struct target *target)
 {
-	const char *remedy = errno == ENOSPC ? "; free some space, or choose another disk" : "";
+	const char *remedy = errno == ENOSPC ? "; free some space, choose another disk, or pass --history=false" : "";
 	return command_fail(EXIT_FAILED, "%s: %s%s", target->name, path_strerror(errno), remedy);
 }
 

@@ -53,8 +53,8 @@ enum err room_check(int directory, const char *path, bool has_data, uint64_t mor
 	if (free_bytes >= reserve && free_bytes - reserve >= more_bytes)
 		return ERR_OK;
 	return problem_of(ERR_NO_SPACE, ret_problem,
-	                  "not enough space for a backup in %s: %" PRIu64 " MiB are free, and %" PRIu64
-	                  " MiB must stay free for %s",
+	                  "not enough space for a backup in %s: %" PRIu64
+	                  " MiB are left after what it has written, and %" PRIu64 " MiB must stay free for %s",
 	                  path, free_bytes >> ROOM_MIB_SHIFT, reserve >> ROOM_MIB_SHIFT,
 	                  has_data ? "this node's own data" : "other programs");
 }

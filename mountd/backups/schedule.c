@@ -254,6 +254,7 @@ static void schedule_turn(struct schedule *schedule)
 	                                                        .node = schedule->options.node,
 	                                                        .cluster = schedule->cluster,
 	                                                        .keep = schedule->options.keep,
+	                                                        .has_history = schedule->options.history,
 	                                                        .passphrase = schedule->options.passphrase},
 	                                &state.found);
 	int64_t begun_ns = schedule_now_ns();

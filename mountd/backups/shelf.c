@@ -107,10 +107,15 @@ static size_t shelf_count_fitting(const struct shelf *shelf)
 static const char *shelf_remedy_for_space(struct shelf *shelf)
 {
 	size_t keep = shelf->directory >= 0 ? shelf_count_fitting(shelf) : 0;
+	const char *smaller = shelf->options.has_history
+	                          ? "; backups are smaller with --backup-history=false, but then a restore has no log"
+	                          : "";
 	if (keep == 0)
-		return "free up space on that disk, or choose another directory";
+		return arena_format(&shelf->arena, "free up space on that disk, or choose another directory%s",
+		                    smaller);
 	return arena_format(&shelf->arena,
-	                    "free up space on that disk, or set --backup-keep to %zu or less and reload etcfsd", keep);
+	                    "free up space on that disk, or set --backup-keep to %zu or less and reload etcfsd%s", keep,
+	                    smaller);
 }
 
 static const char *shelf_remedy(enum err err)

@@ -21,6 +21,7 @@ struct shelf_options {
 	const char *directory, *data_directory, *node;
 	uint64_t cluster;
 	unsigned keep;
+	bool has_history; /* only for the advice on a full disk */
 	struct bytes passphrase;
 };
 
