@@ -78,8 +78,7 @@ static void damage(struct fixture *f, struct bytes row, struct bytes with)
 	else
 		batch_delete_row(&batch, FAMILY_CHANGES, row);
 	assert_int_equal(database_write(view->database, batch.writes), ERR_OK);
-	batch_fini(&batch);
-	kv_view_close(view);
+	batch_fini(&batch);                                     /* This closes the view. */
 	assert_int_equal(fixture_put(f, "/later", ""), ERR_OK); /* Only a new view sees the damage. */
 }
 
