@@ -46,6 +46,7 @@ struct database {
 	_Atomic bool removed; /* delete the files with the last reference */
 	bool is_unfinished;   /* no store has it yet, so a failed write does not end the process */
 	bool is_mirror;
+	_Atomic uint64_t forgotten_bytes; /* of changes that were deleted since the last rewrite: store/mvcc/erase.h */
 };
 
 enum database_mode { DATABASE_EXISTING, DATABASE_CREATE, DATABASE_READ_ONLY };

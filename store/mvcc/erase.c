@@ -14,6 +14,9 @@ enum {
 	ERASE_RETRY_MS = 10000,
 	/* RocksDB can move a table to its last level without reading it. The next round rewrites it there. */
 	ERASE_ROUNDS_USUAL = 3,
+	ERASE_FREES_PARTS = 4,
+	ERASE_FREES_BYTES_MIN = 1 << 20,
+	ERASE_FREES_WAIT_MS = 1000, /* A scrub keeps its view for up to an hour. */
 };
 
 void erase_reset(struct erase *erase)
@@ -22,6 +25,24 @@ void erase_reset(struct erase *erase)
 		database_unref(erase->database);
 	arena_fini(&erase->arena);
 	*erase = (struct erase){0};
+}
+
+static void erase_await_views(struct erase *erase, struct kv *kv, struct kv_view *view)
+{
+	database_ref(view->database);
+	atomic_store(&view->database->forgotten_bytes, 0);
+	*erase = (struct erase){.state = ERASE_WAITING,
+	                        .database = view->database,
+	                        .index = view->state.erase_index,
+	                        .sequence = database_sequence(view->database)};
+	atomic_store(&kv->wants_refresh, true);
+}
+
+static bool erase_would_free_space(struct database *database)
+{
+	uint64_t bytes = atomic_load(&database->forgotten_bytes);
+	return bytes >= ERASE_FREES_BYTES_MIN &&
+	       bytes >= database_sum(database, "rocksdb.total-sst-files-size") / ERASE_FREES_PARTS;
 }
 
 static enum err erase_begin(struct erase *erase, struct kv *kv, struct sweep *sweep)
@@ -33,20 +54,17 @@ static enum err erase_begin(struct erase *erase, struct kv *kv, struct sweep *sw
 		return err;
 	if ((uint64_t)done >= view->state.erase_index) {
 		atomic_store(&kv->erased, (uint64_t)done);
+		if (erase_would_free_space(view->database))
+			erase_await_views(erase, kv, view);
+		erase->only_frees_space = erase->state != ERASE_IDLE;
 		return ERR_OK;
 	}
 	err = thin_compacted_change(sweep);
 	if (err == ERR_OK)
 		err = database_write(view->database, sweep->writes);
-	if (err != ERR_OK)
-		return err;
-	database_ref(view->database);
-	*erase = (struct erase){.state = ERASE_WAITING,
-	                        .database = view->database,
-	                        .index = view->state.erase_index,
-	                        .sequence = database_sequence(view->database)};
-	atomic_store(&kv->wants_refresh, true);
-	return ERR_OK;
+	if (err == ERR_OK)
+		erase_await_views(erase, kv, view);
+	return err;
 }
 
 static enum err erase_list(struct erase *erase)
@@ -73,7 +91,8 @@ static enum err erase_rewrite(struct erase *erase)
 	const struct database_table *table = &erase->tables.list[erase->at];
 	bool is_first = erase->at == 0 || table[-1].family != table->family;
 	struct bytes first = is_first ? BYTES_NONE : table[-1].last_key;
-	if (!database_rewrite(erase->database, table->family, first, table->last_key))
+	bool is_wanted = !erase->only_frees_space || table->family == FAMILY_CHANGES || table->family == FAMILY_PAST;
+	if (is_wanted && !database_rewrite(erase->database, table->family, first, table->last_key))
 		return ERR_NO_SPACE;
 	erase->at++;
 	return ERR_OK;
@@ -139,13 +158,17 @@ uint64_t erase_step(struct erase *erase, struct kv *kv, struct kv_view *view)
 	if (erase->state != ERASE_IDLE &&
 	    (erase->database != view->database || erase->index != view->state.erase_index))
 		erase_reset(erase); /* a snapshot has replaced the state, or there is more to erase */
-	if (view->state.erase_index == 0)
-		return 0;
 	if (clock_steady_ns() < erase->retry_ns)
 		return ERASE_REST_MS * CLOCK_NS_PER_MS;
 	sweep_open(&sweep, view);
 	enum err err = erase_move(erase, kv, &sweep);
 	sweep_close(&sweep);
+	if (erase->only_frees_space && (err != ERR_OK || erase->state == ERASE_DELETING)) {
+		erase_reset(erase); /* A full disk is reported elsewhere. */
+		return 0;
+	}
+	if (erase->only_frees_space && erase->state == ERASE_WAITING)
+		return ERASE_FREES_WAIT_MS * CLOCK_NS_PER_MS;
 	if (err == ERR_OK)
 		return erase->state != ERASE_IDLE ? ERASE_REST_MS * CLOCK_NS_PER_MS : 0;
 	log_warn("erase_failed", "path=%s condition=%s remedy=\"check the disk and its free space; it is tried again\"",

@@ -8,6 +8,9 @@
  *   DELETING --RocksDB still uses an old file--> WAITING
  *
  * Only the end is stored, so after a restart it begins again.
+ *
+ * Forgotten changes would keep their disk space in the same way, and slow down the readers of the log. So once they
+ * amount to a part of all tables, the history's tables are rewritten too. That needs no proof, and ends after one round.
  */
 #pragma once
 
@@ -24,6 +27,7 @@ struct erase {
 	struct database_tables tables;
 	size_t at; /* the table up to whose last key the next step rewrites */
 	unsigned rounds;
+	bool only_frees_space;
 	uint64_t retry_ns;  /* after a failure */
 	struct arena arena; /* has the tables */
 };

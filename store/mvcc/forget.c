@@ -59,6 +59,7 @@ enum err forget_change(struct sweep *sweep, struct bytes row, int64_t revision)
 	sweep_delete_contents(sweep, drops);
 	sweep->run_first = sweep->run_first != 0 ? sweep->run_first : revision;
 	sweep->run_end = revision + 1;
+	atomic_fetch_add(&sweep->view->database->forgotten_bytes, row.size);
 	return err;
 }
 

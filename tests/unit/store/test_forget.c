@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Random histories in which fleeting changes are forgotten. Files must keep all their versions, and readers must see
  * the same before the sweep, after it, and in a restored backup. */
+#include <poll.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/buffer.h"
+#include "base/clock.h"
 #include "base/memory.h"
 #include "base/random.h"
 #include "store/dump/load.h"
@@ -382,12 +384,50 @@ static void fleeting_changes_leave_no_rows(void **state)
 	history_free(history);
 }
 
+static uint64_t table_bytes(struct fixture *fixture)
+{
+	struct kv_view *view = kv_view_open(fixture->kv);
+	uint64_t bytes = database_sum(view->database, "rocksdb.live-sst-files-size");
+	kv_view_close(view);
+	return bytes;
+}
+
+static void forgotten_changes_give_their_disk_space_back(void **state)
+{
+	struct fixture *fixture = *state;
+	uint64_t noise[400];
+	struct random random;
+	random_init(&random, 1);
+	fixture->law = &law;
+	fixture_reopen(fixture);
+	for (int turn = 0; turn < 600; turn++) {
+		for (size_t at = 0; at < sizeof noise / sizeof *noise; at++)
+			noise[at] = random_next(&random);
+		assert_int_equal(FIXTURE_OPS(fixture, PUT(.key = B("lock"), .value = bytes_of(noise, sizeof noise))),
+		                 ERR_OK);
+	}
+	fixture_reopen(fixture); /* This flushes. */
+	assert_true(table_bytes(fixture) > 1 << 20);
+	kv_result_free(fixture_apply(
+	    fixture, &(struct kv_command){.kind = KV_COMMAND_COMPACT,
+	                                  .caller.kind = CALLER_CLIENT,
+	                                  .compact = {.revision = fixture_revision(fixture), .forgets = true}}));
+	uint64_t until_ms = clock_steady_ms() + 60000;
+	while (table_bytes(fixture) > 100 << 10) {
+		assert_true(clock_steady_ms() < until_ms);
+		if (store_wants_refresh(fixture->store))
+			store_refresh(fixture->store);
+		poll(NULL, 0, 10);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(files_keep_their_history_across_gaps),
 	    FIXTURE_TEST(the_keys_of_programs_are_transient),
 	    cmocka_unit_test(fleeting_changes_leave_no_rows),
+	    FIXTURE_TEST(forgotten_changes_give_their_disk_space_back),
 	};
 	fixture_version = KV_CLUSTER_NEWEST;
 	return UNIT_RUN(tests);
