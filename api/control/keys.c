@@ -94,6 +94,8 @@ enum err control_get(struct rpc_call *call, struct kv_view *view, void *answer)
 		err = tree_check_cluster(call, view, request->cluster_id);
 	if (err == ERR_OK && request->when[0] != '\0')
 		err = tree_find_when(call, view, request->when, &revision);
+	else if (err == ERR_OK && revision > 0)
+		err = control_check_lost(call, view, revision);
 	if (err != ERR_OK)
 		return err;
 	err = revision > 0 ? kv_look_at(view, key, revision, &call->arena, &record)

@@ -54,5 +54,7 @@ enum err control_check_read(struct rpc_call *call, struct kv_view *view, struct 
 enum err control_check_list(struct rpc_call *call, struct kv_view *view, struct bytes directory) MUST_USE;
 /* Explains that the value of the key is gone. Returns ERR_COMPACTED. */
 enum err control_too_old(struct rpc_call *call, struct bytes key, int64_t revision) MUST_USE;
+/* ERR_COMPACTED, explained: a restore has skipped the revision. */
+enum err control_check_lost(struct rpc_call *call, struct kv_view *view, int64_t revision) MUST_USE;
 /* Reads the id of a lease, in hexadecimal. ERR_INVALID. */
 enum err control_lease_id(struct rpc_call *call, const char *text, int64_t *ret_id) MUST_USE;

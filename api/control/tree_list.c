@@ -49,6 +49,7 @@ enum err tree_shape_entry(struct rpc_call *call, struct kv_view *view, const str
 	    .time = shape_time(record->time_ns, arena),
 	    .too_old = record->is_gone,
 	    .leased = record->lease != 0,
+	    .transient = kv_is_transient(view, record),
 	};
 	*ret_entry = entry;
 	return tree_shape_xattrs(call, view, attr.xattrs, &entry->n_xattrs, &entry->xattrs);

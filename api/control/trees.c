@@ -71,6 +71,9 @@ enum err tree_find_when(struct rpc_call *call, struct kv_view *view, const char 
 	if (err == ERR_FUTURE)
 		return rpc_explain(call, err, "revision %s is in the future; the latest is %lld", when,
 		                   (long long)kv_view_revision(view));
+	struct when asked;
+	if (err == ERR_COMPACTED && when_parse(when, 0, &asked) == ERR_OK && asked.kind != WHEN_TIME)
+		TRY(control_check_lost(call, view, asked.revision));
 	if (err == ERR_COMPACTED)
 		return rpc_explain(call, err, "%s is too old: the history only goes back to revision %lld", when,
 		                   (long long)kv_view_compacted(view));

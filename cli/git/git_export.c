@@ -233,7 +233,7 @@ static enum err export_add_file(struct git_export *export, struct git_commit *co
 	if (file == NULL)
 		return ERR_PROTOCOL;
 	file->is_stored = false;
-	if (entry->leased || entry->too_old)
+	if (entry->leased || entry->too_old || entry->transient)
 		return ERR_OK;
 	file->is_private = export_entry_is_private(entry);
 	if (!export->invocation.with_secrets && export_is_private(export, file->key)) {
@@ -284,7 +284,7 @@ static enum err export_list(struct git_export *export, int64_t revision, struct 
 			if (export_omits(export, proto_bytes(entry->key)))
 				continue;
 			struct export_key *known = export_key_add(&export->keys, proto_bytes(entry->key));
-			known->is_stored = !entry->leased;
+			known->is_stored = !entry->leased && !entry->transient;
 			known->is_private = export_entry_is_private(entry);
 			if (!export_is_file(proto_bytes(entry->key)))
 				continue;
@@ -329,7 +329,7 @@ static enum err export_resume(struct git_export *export, int64_t revision, struc
 		struct export_key *file =
 		    export_key_find(export, (struct export_key){.key = proto_bytes(tree.entries[at]->key)});
 		const char *name = export_name(file, arena);
-		if (git_path_is_harmful(name))
+		if (git_path_is_harmful(name) || tree.entries[at]->transient)
 			export_add_obsolete(export, name);
 		else if (export_is_private(export, file->key))
 			export_resume_private(export, file, name);
@@ -352,18 +352,16 @@ static const char *export_explain_start(const struct git_export *export, struct 
 	                    export->position.revision, export->tip.revision);
 }
 
-/* Whether the last commit's revision is now in a gap of the same history: it was forgotten, or lost before a restore.
- * The node then reports the time of an earlier change, while another cluster would have a later one. */
-static bool export_tip_is_in_gap(struct git_export *export, struct arena *arena)
+/* After a restore, the history up to the backup is in the repository already. So the export goes on with the files that
+ * the cluster has for the time of the last commit. 0: the history begins later. */
+static int64_t export_find_tip_time(struct git_export *export, struct arena *arena)
 {
 	const Etcfs__Control__TreeResponse *page;
-	const char *when = arena_format(arena, "%" PRId64, export->tip.revision);
-	return export->tip.revision != 0 && export->tip.revision <= export->newest.revision &&
-	       export_look(&export->invocation, export->path, when, arena, &page) == ERR_OK &&
-	       strcmp(git_position_of(page->revision, page->time).time, export->tip.time) < 0;
+	bool is_found = export->tip.revision > 1 &&
+	                export_look(&export->invocation, export->path, export->tip.time, arena, &page) == ERR_OK;
+	return is_found ? page->revision : 0;
 }
 
-/* Begins at the oldest revision that the node has, unless the repository already has the changes up to a gap. */
 static enum err export_start_over(struct git_export *export)
 {
 	__attribute__((cleanup(git_commit_fini))) struct git_commit commit = {.stream = export->repository.stream};
@@ -371,9 +369,8 @@ static enum err export_start_over(struct git_export *export)
 	const Etcfs__Control__StatusResponse *status;
 	Etcfs__Control__TreeResponse tree;
 	TRY(client_try(&export->invocation, "status", &request.base, &commit.arena, &status));
-	int64_t revision = status->compacted_revision > 1 ? status->compacted_revision : 1;
-	if (export_tip_is_in_gap(export, &commit.arena))
-		revision = export->tip.revision;
+	int64_t oldest = status->compacted_revision > 1 ? status->compacted_revision : 1;
+	int64_t revision = export_find_tip_time(export, &commit.arena) ?: oldest;
 	TRY(export_list(export, revision, &commit.arena, &tree));
 	for (size_t at = 0; at < tree.n_entries; at++)
 		TRY(export_add_file(export, &commit, tree.entries[at], revision));

@@ -190,7 +190,9 @@ static enum verdict history_revision(struct kv_view *view, const char *name, int
 	*ret_revision = when.revision;
 	if (when.revision > kv_view_revision(view))
 		return VERDICT_FUTURE;
-	return when.revision < kv_view_compacted(view) ? VERDICT_COMPACTED : VERDICT_GO;
+	bool is_gone =
+	    when.revision < kv_view_compacted(view) || kv_revision_before_loss(view, when.revision) != when.revision;
+	return is_gone ? VERDICT_COMPACTED : VERDICT_GO;
 }
 
 /* The time of the revision; 0: unknown, because the revision is too old. */

@@ -157,11 +157,11 @@ enum err founding_settle(struct founding *founding)
 }
 
 /* Readers rely on an event in each change. This one deletes a key that does not exist. */
-void founding_put_nothing(struct batch *batch, struct kv_change change)
+static void founding_put_mark(struct batch *batch, struct kv_change change, int64_t backup_revision)
 {
 	const struct kv_event event = {
 	    .type = KV_EVENT_DELETE,
-	    .record = {.key = KV_RESTORED_KEY},
+	    .record = {.key = KV_RESTORED_KEY, .id = (uint64_t)backup_revision},
 	    .told = batch->state.version >= KV_CLUSTER_FOLDERS ? KV_TOLD_NOTHING : KV_TOLD_ALL,
 	};
 	change.events = &event;
@@ -170,24 +170,32 @@ void founding_put_nothing(struct batch *batch, struct kv_change change)
 	batch_put_row(batch, FAMILY_CHANGES, layout_change(change.revision, &batch->arena));
 }
 
-void founding_put_change(struct founding *founding, int64_t revision)
+void founding_put_nothing(struct batch *batch, struct kv_change change)
+{
+	founding_put_mark(batch, change, 0);
+}
+
+static struct kv_change founding_change(const struct founding *founding, int64_t revision)
 {
 	const struct state *state = &founding->batch.state;
-	founding_put_nothing(&founding->batch, (struct kv_change){.revision = revision,
-	                                                          .time_ns = state->time_ns,
-	                                                          .index = state->index,
-	                                                          .proposer = founding->member.id});
+	return (struct kv_change){
+	    .revision = revision, .time_ns = state->time_ns, .index = state->index, .proposer = founding->member.id};
+}
+
+void founding_put_change(struct founding *founding, int64_t revision)
+{
+	founding_put_nothing(&founding->batch, founding_change(founding, revision));
 }
 
 void founding_raise(struct founding *founding, int64_t revision, bool keeps_history)
 {
 	struct state *state = &founding->batch.state;
+	founding_put_mark(&founding->batch, founding_change(founding, revision), keeps_history ? state->revision : 0);
 	state->revision = revision;
 	if (keeps_history)
 		state->client_compacted = state->forgotten = revision;
 	else
 		state->compacted = revision;
-	founding_put_change(founding, revision);
 }
 
 /* ---- locks ---- */

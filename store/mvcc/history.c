@@ -281,6 +281,21 @@ enum err kv_compaction_end(struct kv_view *view, int64_t revision, int64_t *ret_
 	return err == ERR_NOT_FOUND || err == ERR_COMPACTED ? ERR_OK : err;
 }
 
+/* An unreadable change is logged, and the read that follows fails. */
+int64_t kv_revision_before_loss(struct kv_view *view, int64_t revision)
+{
+	struct kv_change change;
+	struct kv_event event;
+	if (revision >= view->state.forgotten)
+		return revision;
+	struct kv_changes *changes = kv_changes_open(view);
+	bool is_lost = kv_changes_from(changes, revision, &change) == ERR_OK && change.revision > revision &&
+	               kv_changes_event(changes, &event) == ERR_OK && bytes_equal(event.record.key, KV_RESTORED_KEY) &&
+	               event.record.id != 0 && event.record.id < (uint64_t)revision;
+	kv_changes_close(changes);
+	return is_lost ? (int64_t)event.record.id : revision;
+}
+
 /* ---- by time ---- */
 
 /* In a gap of the change log, the files are those of the change before. */
@@ -340,6 +355,6 @@ enum err kv_revision_at(struct kv_view *view, int64_t time_ns, int64_t *ret_revi
 		else
 			high = middle - 1;
 	}
-	*ret_revision = low;
+	*ret_revision = kv_revision_before_loss(view, low);
 	return ERR_OK;
 }

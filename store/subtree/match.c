@@ -37,7 +37,9 @@ static bool match_keeps(const struct tree_plan *plan, const struct tree_match *m
 {
 	bool is_newer = match->part && match->part->seen != 0 && now->mod_revision > match->part->seen;
 	bool is_spared = plan->spares != NULL && plan->spares(plan->argument, now->key);
-	return now->lease != 0 || is_newer || is_spared || (match->keeps_transient && kv_is_transient(plan->view, now));
+	bool is_unknown =
+	    match->keeps_transient && (kv_is_transient(plan->view, now) || now->create_revision <= match->then);
+	return now->lease != 0 || is_newer || is_spared || is_unknown;
 }
 
 static struct kept match_kept(const struct tree_plan *plan, const struct tree_match *match)

@@ -36,6 +36,7 @@ struct tree_match {
 	bool remove, leaves_leased, keeps_attributes; /* the same */
 	bool is_partial;      /* `now` has all keys of a directory only if that is not spared. */
 	bool keeps_transient; /* such keys are not deleted either */
+	int64_t then;         /* with that, neither are keys that existed at this revision, which a gap may hide */
 	tree_make make;
 	void *argument;
 };

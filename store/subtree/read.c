@@ -19,7 +19,7 @@ enum err tree_when(struct kv_view *view, const char *text, int64_t now_ns, int64
 	}
 	if (when.revision > kv_view_revision(view))
 		return ERR_FUTURE;
-	if (when.revision < kv_view_compacted(view))
+	if (when.revision < kv_view_compacted(view) || kv_revision_before_loss(view, when.revision) != when.revision)
 		return ERR_COMPACTED;
 	*ret_revision = when.revision;
 	return ERR_OK;

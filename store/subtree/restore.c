@@ -93,10 +93,14 @@ static void restore_drop_spared(const struct tree_plan *plan, struct tree_record
 	records->count = kept;
 }
 
-static bool restore_is_gone(const struct tree_match *match, const struct tree_records *then, struct bytes key)
+/* Whether the key may have existed at the revision, although the history does not show it there. */
+static bool restore_is_forgotten(const struct tree_plan *plan, const struct tree_match *match,
+                                 const struct kv_record *now)
 {
-	size_t at = tree_lower_bound(match->wanted, match->wanted_count, key);
-	return at < then->count && bytes_equal(then->records[at].key, key) && then->records[at].is_gone;
+	size_t at = tree_lower_bound(match->wanted, match->wanted_count, now->key);
+	bool is_known = at < match->wanted_count && bytes_equal(match->wanted[at], now->key);
+	return !is_known && now->lease == 0 && !now->is_hidden &&
+	       (kv_is_transient(plan->view, now) || now->create_revision <= match->then);
 }
 
 /* If a value is gone, or changes are forgotten, no transient key is restored or deleted. */
@@ -114,10 +118,9 @@ static enum err restore_leave_transient(struct tree_plan *plan, const struct res
 	bool has_gaps = restore->revision < kv_view_forgotten(plan->view);
 	for (size_t at = 0; has_gaps && at < match->now.count; at++) {
 		const struct kv_record *record = &match->now.records[at];
-		bool is_transient = kv_is_transient(plan->view, record);
-		has_others |= !is_transient && !tree_is_directory(record->key);
-		if (is_transient && record->lease == 0 && record->mod_revision > restore->revision &&
-		    !restore_is_gone(match, then, record->key) && plan->too_old_count++ == 0)
+		bool is_forgotten = restore_is_forgotten(plan, match, record);
+		has_others |= !is_forgotten && !kv_is_transient(plan->view, record) && !tree_is_directory(record->key);
+		if (is_forgotten && plan->too_old_count++ == 0)
 			plan->too_old_first = record->key;
 	}
 	if (plan->too_old_count == 0)
@@ -143,7 +146,8 @@ static enum err restore_read(struct tree_plan *plan, int64_t revision, struct tr
 enum err tree_restore(struct tree_plan *plan, int64_t revision)
 {
 	struct restore restore = {.revision = revision};
-	struct tree_match match = {.remove = true, .leaves_leased = true, .make = restore_make, .argument = &restore};
+	struct tree_match match = {
+	    .remove = true, .leaves_leased = true, .then = revision, .make = restore_make, .argument = &restore};
 	plan->goes_back = true;
 	enum err err = restore_read(plan, revision, &restore.then);
 	if (err == ERR_OK)
@@ -152,8 +156,10 @@ enum err tree_restore(struct tree_plan *plan, int64_t revision)
 		return err;
 	if (restore.then.count == 0 && match.now.count == 0)
 		return tree_fail(plan, ERR_NOT_FOUND,
-		                 "nothing to restore: %.*s did not exist at revision %lld, and does not exist now",
-		                 (int)plan->path.size, (const char *)plan->path.data, (long long)revision);
+		                 "nothing to restore: %.*s did not exist at revision %lld%s, and does not exist now",
+		                 (int)plan->path.size, (const char *)plan->path.data, (long long)revision,
+		                 revision < kv_view_forgotten(plan->view) ? ", unless it was an etcd client's key"
+		                                                          : "");
 	restore_drop_leased(&restore.then);
 	restore_drop_spared(plan, &restore.then);
 	struct bytes *keys = arena_zero(plan->arena, restore.then.count + 1, sizeof *keys);

@@ -308,13 +308,12 @@ def a_compaction_leaves_a_gap_only_if_changes_are_lost(cluster):
     export.expect_faithful(commits[len(before):])
 
 
-def expired_values_of_transient_keys_are_left_out(cluster):
+def the_keys_of_etcd_clients_are_left_out(cluster):
+    """Their changes leave the history, so a repository could not follow them."""
     export = Export(cluster, "registry")
     for value in b"1", b"2", b"3":
         etcdctl.put(export.node, "/registry/pod", value)
-    etcdctl.run(export.node, "compaction", etcdctl.revision(export.node))
-    expect("1 new commit," in export.run(), "only the last value is left")
-    export.expect_faithful()
+    expect("no files to export" in export.run(status=3), "nothing is exported")
 
 
 def a_restored_or_new_cluster_continues_the_repository(cluster):
@@ -334,7 +333,8 @@ def a_restored_or_new_cluster_continues_the_repository(cluster):
     export.run()
     node.etcfs("backup", "--history", backup)
     expect(begin_again(restore=backup, keep_revisions=True).startswith("1 new commit,"), "a move has no gap")
-    expect("does not continue" in begin_again(keep_revisions=None), "a restore has one")
+    said = begin_again(keep_revisions=None)
+    expect("does not continue" in said and "2 new commits," in said, f"a restore has one, and repeats nothing: {said}")
     for _ in range(2):  # the second time, the cluster has the same id, and soon the same revisions
         expect("does not continue" in begin_again(restore=None), "so has a new cluster")
 
@@ -366,7 +366,7 @@ if __name__ == "__main__":
     OTHERS = [odd_names_are_exported_or_left_out, a_name_can_be_both_a_file_and_a_directory, large_changes_are_whole,
               authors_and_messages_are_kept, an_interrupted_export_continues, a_second_export_waits_for_the_first,
               other_work_in_git_is_never_overwritten, mistakes_are_explained,
-              a_compaction_leaves_a_gap_only_if_changes_are_lost, expired_values_of_transient_keys_are_left_out,
+              a_compaction_leaves_a_gap_only_if_changes_are_lost, the_keys_of_etcd_clients_are_left_out,
               the_next_commit_deletes_such_keys_of_an_earlier_release,
               the_remains_of_an_interrupted_first_export_are_repaired,
               the_first_export_survives_a_full_disk_and_a_power_cut, a_restored_or_new_cluster_continues_the_repository]

@@ -77,6 +77,20 @@ def locks_and_clients_leave_only_a_gap(cluster):
     expect(load(node / "gap") == "first", "an edit behind the gap can be undone")
 
 
+def a_restore_leaves_the_keys_whose_past_is_forgotten(cluster):
+    node = cluster[1]
+    sh(f"install -d -o {USER} client; echo old >client/file", cwd=node.mount)
+    for value in b"1", b"2":
+        then = etcdctl.put(node, "/client/adopted", value)
+    for key in "adopted", "newer":
+        etcdctl.put(node, f"/client/{key}", b"3")
+    sh("chmod 600 client/adopted; echo new >client/file; touch client/added", cwd=node.mount)
+    expire(cluster)
+    expect("left unchanged" in node.etcfs("restore", "--yes", "--at", then, "/client", status=None), "it says so")
+    found = {path.name: load(path) for path in (node / "client").iterdir()}
+    expect(found == {"file": "old\n", "adopted": "3", "newer": "3"}, f"only the files are restored: {found}")
+
+
 def root_keeps_the_history_of_a_key_that_no_program_writes(cluster):
     node = cluster[1]
     old = etcdctl.put(node, "/by-hand", b"old")
@@ -151,6 +165,7 @@ if __name__ == "__main__":
     run_groups(Group(ObservedCluster(1, auto_compaction_retention="1s", history="1h", history_bytes=HISTORY_BYTES,
                                      quota_backend_bytes="4MiB"),
                      only_the_files_of_members_outlast_the_retention, locks_and_clients_leave_only_a_gap,
+                     a_restore_leaves_the_keys_whose_past_is_forgotten,
                      root_keeps_the_history_of_a_key_that_no_program_writes,
                      the_log_finds_old_changes_behind_many_others, the_size_limits_the_history_without_an_alarm),
                Group(ObservedCluster(1, history_bytes=HISTORY_BYTES),
