@@ -10,7 +10,7 @@
  * Only the end is stored, so after a restart it begins again.
  *
  * Forgotten changes would keep their disk space in the same way, and slow down the readers of the log. So once they
- * amount to a part of all tables, the history's tables are rewritten too. That needs no proof, and ends after one round.
+ * amount to a part of all tables, the history's tables are rewritten too, in a single round.
  */
 #pragma once
 
