@@ -39,6 +39,7 @@ struct shelf *shelf_new(const struct shelf_options *options, const struct shelf_
 	    .node = arena_dup_string(&shelf->arena, bytes_of_string(options->node)),
 	    .cluster = options->cluster,
 	    .keep = options->keep,
+	    .has_history = options->has_history,
 	    .passphrase = arena_dup(&shelf->arena, options->passphrase)};
 	shelf->series = (struct series){shelf->options.node, options->cluster};
 	shelf->directory = shelf->file = -1;

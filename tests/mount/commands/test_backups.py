@@ -151,6 +151,11 @@ def a_full_disk_keeps_the_older_ones(cluster):
     expect(len(found) == KEPT and names(node) == found, f"the older ones are there: {found}, then {names(node)}")
     for number in range(4):
         (node / f"large{number}").unlink()
+    advice = "--backup-history=false"
+    expect(advice in backup(node)["reason"], f"deleted files stay in the history, so it advises {advice}")
+    node.stop()
+    node.options["backup_history=false"] = True
+    node.start().wait_ready()
     recovers(node)
 
 
