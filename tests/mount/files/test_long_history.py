@@ -91,6 +91,25 @@ def a_restore_leaves_the_keys_whose_past_is_forgotten(cluster):
     expect(found == {"file": "old\n", "adopted": "3", "newer": "3"}, f"only the files are restored: {found}")
 
 
+def a_late_audit_log_has_the_files_and_names_the_gaps(cluster):
+    node, path = cluster[1], cluster.folder / "audit"
+    save(node / "audited", "text")
+    skipped = [etcdctl.put(node, "/registry/pod", b"pod") for _ in range(3)]
+    expire(cluster)
+    last = etcdctl.revision(node)
+    node.stop()
+    node.options["audit_log"] = path
+    node.ensure_running()
+    until(lambda: path.exists() and f'"revision":{last},' in load(path), 20, "the audit log has caught up")
+    lines = [json.loads(line) for line in load(path).splitlines()]
+    gaps = [(line["compacted_from"], line["revision"]) for line in lines if "compacted_from" in line]
+    expect((skipped[0], skipped[-1]) in gaps, f"one line stands for the forgotten changes: {gaps}")
+    expect("/audited" in load(path), "the change of a file before them is there")
+    node.stop()
+    node.options["audit_log"] = None
+    node.ensure_running()
+
+
 def root_keeps_the_history_of_a_key_that_no_program_writes(cluster):
     node = cluster[1]
     old = etcdctl.put(node, "/by-hand", b"old")
@@ -166,6 +185,7 @@ if __name__ == "__main__":
                                      quota_backend_bytes="4MiB"),
                      only_the_files_of_members_outlast_the_retention, locks_and_clients_leave_only_a_gap,
                      a_restore_leaves_the_keys_whose_past_is_forgotten,
+                     a_late_audit_log_has_the_files_and_names_the_gaps,
                      root_keeps_the_history_of_a_key_that_no_program_writes,
                      the_log_finds_old_changes_behind_many_others, the_size_limits_the_history_without_an_alarm),
                Group(ObservedCluster(1, history_bytes=HISTORY_BYTES),
