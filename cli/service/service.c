@@ -334,7 +334,7 @@ const struct command cmd_service_add = {
             "\n"
             "The service reads whatever is saved, so a typo prevents its next start. Use this command for\n"
             "files that other users or etcd clients write. Otherwise, give the service a checked copy:\n"
-            "etcfs sync add /etc/sites --check 'nginx -t' --reload nginx, and edit in /etc.d/sites.\n"
+            "etcfs sync add /etc/nginx --reload nginx, and change its files with etcfs edit.\n"
             "A program that watches its files itself needs neither, but must start after etcfsd.\n"
             "\n"
             "If --check fails, the reload is skipped, and etcfs rollout shows why. The check runs as root.\n"
