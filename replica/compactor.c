@@ -69,7 +69,7 @@ static int64_t compactor_expired(const struct compactor *compactor, struct kv_vi
 	return MAX(MAX(compactor->by_retention, compactor->by_quota), compacted);
 }
 
-/* The end of the history that is only for files, as far as the leader has compacted it already. */
+/* Returns the revision before which only files have a history. It has expired, and the leader has compacted it. */
 static int64_t compactor_files_end(const struct compactor *compactor, struct kv_view *view)
 {
 	int64_t compacted = compactor_forgets(view) ? kv_view_complete_from(view) : kv_view_etcd_compacted(view);

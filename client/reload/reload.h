@@ -29,7 +29,7 @@ struct reload_result {
 unsigned reload_count(const struct synced *synced);
 /* One of the path's units that is starting, stopping or reloading, or NULL. reload_run() would have to wait for it. */
 const char *reload_find_busy(const struct synced *synced);
-/* Whether `passed` is set, and lacks a reload, so that reload_run() has to repeat that. */
+/* Returns true if only some of the path's reloads have succeeded, so that reload_run() must repeat the others. */
 bool reload_is_incomplete(const struct synced *synced, const struct reload_memory *memory);
 /* All of them run, even if one fails, but a unit in `passed` gets no second job. No unit is started while --stopped-if
  * is true. */

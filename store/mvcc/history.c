@@ -264,7 +264,7 @@ enum err kv_changes_measure(struct kv_changes *changes, const struct kv_change *
 
 /* ---- gaps ---- */
 
-/* The history must begin with a change whose row stays. The files are the same in all of the gap that follows it. */
+/* The history cannot begin inside a gap, so a compaction stops at the change before it. No file changes in a gap. */
 enum err kv_compaction_end(struct kv_view *view, int64_t revision, int64_t *ret_revision)
 {
 	struct kv_change change = {.revision = revision};

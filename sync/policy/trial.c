@@ -318,7 +318,7 @@ static void trial_hold_others(const struct policy *policy, const struct trial *t
 	tree_fit(policy->names);
 }
 
-/* Whether the step is anything but the return to a version that this machine has had, or to a time without the file. */
+/* Returns true if the step installs a version that this machine never had, or deletes a file that it always had. */
 static bool trial_brings_news(const struct name *name)
 {
 	if (!name_is_to_apply(name))

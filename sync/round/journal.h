@@ -14,6 +14,6 @@ void journal_round(struct journal *journal, const struct round *round);
 /* Logs each file that the round has installed or published, with its revision, so that the journal shows which version
  * the machine had at any time. journal_round() includes this. A command calls it after its own rounds. */
 void journal_versions(const struct round *round);
-/* The same for one file that has this version now. Revision 0: the cluster never had it, or that is unknown. */
+/* Logs that one file now has this version. Pass revision 0 if it is unknown, or if the version was never published. */
 void journal_version(const struct round *round, const struct name *name, const char *event,
                      const struct version *version, uint64_t revision);
