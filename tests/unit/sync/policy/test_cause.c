@@ -64,7 +64,7 @@ static void the_manual_has_each_row_and_no_other(void **state)
 	for (enum cause_code code = CAUSE_NONE + 1; code < CAUSES; code++) {
 		const struct cause_row *row = &cause_rows[code];
 		const char *line =
-		    arena_format(&arena, "\n| `%s` | %s | %s | %s| %s| %s|\n", row->code, row->advice, ends[row->end],
+		    arena_format(&arena, "\n| `%s` | %s | %s| %s| %s|\n", row->code, ends[row->end],
 		                 tick(code, OVERRIDE_PUSH), tick(code, OVERRIDE_PULL), tick(code, OVERRIDE_REVOCATION));
 		const char *found = strstr(page, line);
 		if (found == NULL || (found > waits) != (row->class == CLASS_WAIT)) {
