@@ -24,7 +24,7 @@ import tempfile
 from pathlib import Path
 
 from lib import crashes, lost_events
-from lib.harness import BUILDDIR, Failure, children, errno_of, expect, has_exited, of_threads, scaled, sh, until
+from lib.harness import BUILDDIR, SLOW, Failure, children, errno_of, expect, has_exited, of_threads, scaled, sh, until
 from lib.metrics import Metrics
 
 DATA_BYTES_MAX = 2 << 30  # so that a leaking daemon is killed, and not the machine
@@ -455,7 +455,9 @@ class SteadyCluster(Cluster):
     majority starts again, and when the last leader stops. No lease is shorter than one and a half timeouts."""
 
     def __init__(self, count, **options):
-        super().__init__(count, **{"election_timeout": STEADY_ELECTION_TIMEOUT, **options})
+        # A daemon that is slow, as with sanitizers, needs longer for a large request, so its own deadlines grow too.
+        stretched = {"read_timeout": f"{scaled(5):.0f}s", "write_timeout": f"{scaled(10):.0f}s"} if SLOW > 1 else {}
+        super().__init__(count, **{"election_timeout": STEADY_ELECTION_TIMEOUT, **stretched, **options})
 
     def start(self):
         first, *others = self.nodes
