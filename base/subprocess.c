@@ -19,7 +19,8 @@ int subprocess_start(const struct subprocess *child, pid_t *ret_pid)
 		posix_spawn_file_actions_adddup2(&actions, *child->output, STDOUT_FILENO);
 	if (child->is_quiet)
 		posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-	int error = posix_spawnp(ret_pid, child->words[0], &actions, NULL, (char *const *)child->words, environ);
+	int error = posix_spawnp(ret_pid, child->words[0], &actions, NULL, (char *const *)child->words,
+	                         child->environment != NULL ? child->environment : environ);
 	posix_spawn_file_actions_destroy(&actions);
 	return error;
 }

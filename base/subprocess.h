@@ -9,6 +9,7 @@ struct subprocess {
 	const char *const *words;  /* The command line, which ends with NULL. */
 	const int *input, *output; /* Descriptors for its standard input and output; NULL: it inherits ours. */
 	const int *directory;      /* A descriptor for its working directory; NULL: it inherits ours. */
+	char *const *environment;  /* It ends with NULL. If it is NULL itself, the program inherits ours. */
 	bool is_quiet;             /* Its standard error is discarded. */
 };
 

@@ -21,6 +21,7 @@ struct difference {
 	const struct invocation *invocation;
 	const struct difference_side *before, *after;
 	struct arena *piece; /* for one file */
+	struct lines_queue queue;
 	size_t count;
 	size_t too_old_count;
 };
@@ -47,6 +48,7 @@ static void difference_say(struct difference *difference, enum colour colour, co
                            const Etcfs__Control__TreeEntry *entry)
 {
 	difference->count++;
+	lines_queue_print(&difference->queue); /* The queue keeps a failure, which the last call returns. */
 	printf("%s%s %s%s", terminal_begin(colour), what, difference_name(difference, entry), terminal_end(colour));
 }
 
@@ -118,7 +120,7 @@ static enum cli_exit difference_print_text(struct difference *difference, const 
 	struct lines left = difference_lines(difference, before, contents[0]);
 	struct lines right = difference_lines(difference, after, contents[1]);
 	difference->count++;
-	return lines_print_difference(&left, &right, difference->piece);
+	return lines_queue_add(&difference->queue, &left, &right, difference->piece);
 }
 
 static enum cli_exit difference_print_contents(struct difference *difference, const Etcfs__Control__TreeEntry *before,
@@ -151,7 +153,7 @@ static enum cli_exit difference_too_old(struct difference *difference, const Etc
 	else if (!difference_same_attributes(before, after))
 		difference_tell(difference, ETCFS__CONTROL__PLANNED_KIND__attributes, after);
 	difference->too_old_count++;
-	enum cli_exit status = command_flush();
+	enum cli_exit status = lines_queue_print(&difference->queue) ?: command_flush();
 	tree_say_too_old(proto_bytes(after->key), difference->piece);
 	return status;
 }
@@ -241,7 +243,7 @@ static enum cli_exit difference_all(struct difference *difference)
 		arena_reset(difference->piece);
 		status = difference_one(difference, &before, &after);
 	}
-	return status;
+	return lines_queue_print(&difference->queue) ?: status;
 }
 
 enum cli_exit difference_show(const struct invocation *invocation, const struct difference_side sides[2],
@@ -307,7 +309,9 @@ enum cli_exit difference_show_pair(const struct invocation *invocation, const st
 	    .invocation = invocation, .before = &sides[0], .after = &sides[1], .piece = arena};
 	if (before == NULL && after == NULL)
 		return EXIT_OK;
-	return (before != NULL && after != NULL ? difference_both : difference_alone)(&difference, before, after);
+	enum cli_exit status =
+	    (before != NULL && after != NULL ? difference_both : difference_alone)(&difference, before, after);
+	return lines_queue_print(&difference.queue) ?: status;
 }
 
 static enum cli_exit command_diff(const struct invocation *invocation, struct arena *arena)

@@ -2,8 +2,8 @@
 #include "cli/diff/lines.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -37,10 +37,52 @@ static int lines_file(const struct lines *lines)
 	return -1;
 }
 
-/* Returns 0, or errno of the failure to start it. */
-static int lines_run_diff(char *const words[], int output, int *ret_status)
+/* Returns 0 or errno. We start diff once for each file, and loading a locale would take a quarter of its time. So it
+ * gets only PATH, in which diff3 looks for diff. */
+static int lines_start(const char *const words[], int output, struct arena *arena, pid_t *ret_pid)
 {
-	return subprocess_run(&(struct subprocess){.words = (const char *const *)words, .output = &output}, ret_status);
+	const char *path = getenv("PATH");
+	char *const environment[] = {path != NULL ? arena_format(arena, "PATH=%s", path) : NULL, NULL};
+	return subprocess_start(&(struct subprocess){.words = words, .output = &output, .environment = environment},
+	                        ret_pid);
+}
+
+static struct lines_run lines_start_diff(int output, const struct lines *before, const struct lines *after,
+                                         struct arena *arena)
+{
+	AUTO_FD int left = output >= 0 ? lines_file(before) : -1;
+	AUTO_FD int right = left >= 0 ? lines_file(after) : -1;
+	struct lines_run run = {.output = output, .error = right < 0 ? errno : 0};
+	const char *const words[] = {
+	    "diff",
+	    "--unified",
+	    "--text",
+	    arena_format(arena, "--label=%s", before->label),
+	    arena_format(arena, "--label=%s", after->label),
+	    arena_format(arena, "/proc/self/fd/%d", left),
+	    arena_format(arena, "/proc/self/fd/%d", right),
+	    NULL,
+	};
+	if (run.error == 0)
+		run.error = lines_start(words, output, arena, &run.pid);
+	return run;
+}
+
+static enum cli_exit lines_wait_diff(const struct lines_run *run)
+{
+	int status = 0, error = run->error ?: subprocess_wait(run->pid, &status);
+	if (error != 0)
+		return command_fail(EXIT_FAILED, "cannot run diff: %s; install diffutils", strerror(error));
+	if (!WIFEXITED(status) || WEXITSTATUS(status) > DIFF_FOUND)
+		return command_fail(EXIT_FAILED, "diff failed, so the differences shown are incomplete");
+	return EXIT_OK;
+}
+
+enum cli_exit lines_write_difference(int file, const struct lines *before, const struct lines *after,
+                                     struct arena *arena)
+{
+	const struct lines_run run = lines_start_diff(file, before, after, arena);
+	return lines_wait_diff(&run);
 }
 
 static enum colour lines_colour(size_t number, char first)
@@ -50,74 +92,69 @@ static enum colour lines_colour(size_t number, char first)
 	return first == '-' ? COLOUR_BAD : first == '+' ? COLOUR_GOOD : first == '@' ? COLOUR_PLACE : COLOUR_NONE;
 }
 
-/* Shows the output of diff on a terminal. The colours are added here, after the control characters of the files are
- * escaped. Closes the file. Returns 0 or errno. */
-static int lines_show(int output)
+/* On a terminal, the colours are added here, after the control characters of the files are escaped. */
+static void lines_show_line(size_t number, struct bytes line)
+{
+	enum colour colour = lines_colour(number, (char)line.data[0]);
+	fputs(terminal_begin(colour), stdout);
+	visible_print_lines(bytes_of(line.data, line.size - (line.data[line.size - 1] == '\n')), stdout);
+	puts(terminal_end(colour));
+}
+
+/* Prints the output of diff. A pipe or a file gets it exactly, so that patch(1) can use it. */
+static enum cli_exit lines_show(int output)
 {
 	AUTO_FREE char *line = NULL;
 	size_t room = 0, number = 0;
-	FILE *file = fdopen(output, "r");
-	if (file == NULL) {
-		close(output);
-		return ENOMEM;
-	}
+	bool is_terminal = isatty(STDOUT_FILENO) == 1;
+	FILE *file = fdopen(dup(output), "r");
+	if (file == NULL)
+		return command_fail(EXIT_FAILED, "cannot read the output of diff: %s", strerror(errno));
 	rewind(file);
 	for (ssize_t size; (size = getline(&line, &room, file)) > 0; number++) {
-		enum colour colour = lines_colour(number, line[0]);
-		fputs(terminal_begin(colour), stdout);
-		visible_print_lines(bytes_of(line, (size_t)size - (line[size - 1] == '\n')), stdout);
-		puts(terminal_end(colour));
+		if (is_terminal)
+			lines_show_line(number, bytes_of(line, (size_t)size));
+		else
+			fwrite(line, 1, (size_t)size, stdout);
 	}
-	int error = ferror(file) ? EIO : 0;
+	bool is_whole = !ferror(file);
 	fclose(file);
-	return error;
+	return is_whole ? command_flush() : command_fail(EXIT_FAILED, "cannot read the output of diff");
 }
 
-/* A pipe or a file gets the exact output, so that patch(1) can use it. */
-static int lines_print(int file, char *const words[], int *ret_status)
+static void lines_queue_print_first(struct lines_queue *queue)
 {
-	fflush(stdout); /* diff may write after it */
-	if (file != STDOUT_FILENO || isatty(file) != 1)
-		return lines_run_diff(words, file, ret_status);
-	int output = memfd_create("etcfs-diff", MFD_CLOEXEC);
-	if (output < 0)
-		return errno;
-	int error = lines_run_diff(words, output, ret_status), shown = lines_show(output);
-	return error != 0 ? error : shown;
+	const struct lines_run *run = &queue->runs[queue->printed++ % LINES_QUEUE_RUNS];
+	AUTO_FD int output = run->output;
+	int ignored;
+	if (queue->status == EXIT_OK)
+		queue->status = lines_wait_diff(run) ?: lines_show(output);
+	else if (run->error == 0)
+		subprocess_wait(run->pid, &ignored);
+}
+
+enum cli_exit lines_queue_add(struct lines_queue *queue, const struct lines *before, const struct lines *after,
+                              struct arena *arena)
+{
+	if (queue->added - queue->printed == LINES_QUEUE_RUNS)
+		lines_queue_print_first(queue);
+	queue->runs[queue->added++ % LINES_QUEUE_RUNS] =
+	    lines_start_diff(memfd_create("etcfs-diff", MFD_CLOEXEC), before, after, arena);
+	return queue->status;
+}
+
+enum cli_exit lines_queue_print(struct lines_queue *queue)
+{
+	while (queue->printed < queue->added)
+		lines_queue_print_first(queue);
+	return queue->status;
 }
 
 enum cli_exit lines_print_difference(const struct lines *before, const struct lines *after, struct arena *arena)
 {
-	return lines_write_difference(STDOUT_FILENO, before, after, arena);
-}
-
-enum cli_exit lines_write_difference(int file, const struct lines *before, const struct lines *after,
-                                     struct arena *arena)
-{
-	int files[2] = {lines_file(before), lines_file(after)}, status = 0;
-	int error = files[0] < 0 || files[1] < 0 ? errno : 0;
-	char *const words[] = {
-	    (char *)"diff",
-	    (char *)"--unified",
-	    (char *)"--text",
-	    arena_format(arena, "--label=%s", before->label),
-	    arena_format(arena, "--label=%s", after->label),
-	    arena_format(arena, "/proc/self/fd/%d", files[0]),
-	    arena_format(arena, "/proc/self/fd/%d", files[1]),
-	    NULL,
-	};
-	if (error == 0)
-		error = lines_print(file, words, &status);
-	for (size_t at = 0; at < 2; at++)
-		if (files[at] >= 0)
-			close(files[at]);
-	if (error != 0)
-		return command_fail(EXIT_FAILED, "cannot run diff: %s; install diffutils", strerror(error));
-	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGPIPE)
-		raise(SIGPIPE); /* the reader has gone, as if we had written it */
-	if (!WIFEXITED(status) || WEXITSTATUS(status) > DIFF_FOUND)
-		return command_fail(EXIT_FAILED, "diff failed, so the differences shown are incomplete");
-	return EXIT_OK;
+	struct lines_queue queue = {0};
+	lines_queue_add(&queue, before, after, arena);
+	return lines_queue_print(&queue);
 }
 
 enum cli_exit lines_merge(const struct bytes texts[3], struct arena *arena, struct bytes *ret_merged,
@@ -128,18 +165,19 @@ enum cli_exit lines_merge(const struct bytes texts[3], struct arena *arena, stru
 	AUTO_FD int theirs = lines_file(&(struct lines){.content = texts[2]});
 	AUTO_FD int output = memfd_create("etcfs-merge", MFD_CLOEXEC);
 	int status = 0, error = ours < 0 || base < 0 || theirs < 0 || output < 0 ? errno : 0;
-	char *const words[] = {
-	    (char *)"diff3",
-	    (char *)"--merge",
-	    (char *)"--show-overlap", /* Without it, diff3 reports a conflict where both sides made the same change. */
-	    (char *)"--text",
+	pid_t pid;
+	const char *const words[] = {
+	    "diff3",
+	    "--merge",
+	    "--show-overlap", /* Without it, diff3 reports a conflict where both sides made the same change. */
+	    "--text",
 	    arena_format(arena, "/proc/self/fd/%d", ours),
 	    arena_format(arena, "/proc/self/fd/%d", base),
 	    arena_format(arena, "/proc/self/fd/%d", theirs),
 	    NULL,
 	};
 	if (error == 0)
-		error = lines_run_diff(words, output, &status);
+		error = lines_start(words, output, arena, &pid) ?: subprocess_wait(pid, &status);
 	if (error != 0)
 		return command_fail(EXIT_FAILED, "cannot run diff3: %s; install diffutils", strerror(error));
 	*ret_is_clean = status == 0;

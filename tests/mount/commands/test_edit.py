@@ -11,7 +11,7 @@ from pathlib import Path
 
 from lib import etcdctl
 from lib.cluster import SteadyCluster
-from lib.harness import expect, load, save, sh, until
+from lib.harness import BUILDDIR, expect, load, save, sh, until
 from lib.runner import run
 
 
@@ -63,6 +63,19 @@ def diff_shows_differences_like_diff_1(cluster):
     patched.write_text(before, encoding="utf-8")
     n1_etcfs = f"'{n1.command()[0][:-1]}' --data-dir '{n1.data}'"
     sh(f"({n1_etcfs} diff {a} {b} /d/text || true) | patch {patched} && cmp {patched} {n1.mount}/d/text")
+
+
+def diff_prints_many_files_in_order(cluster):
+    """The first file takes longest, and the diffs of the others end before it."""
+    n1 = cluster[1]
+    sh("mkdir order && cd order && seq 30000 >a && echo old | tee b c d e f g h i j", cwd=n1.mount)
+    before = now(n1)
+    sh("seq 2 2 30000 >a && echo new | tee b c d e f g i j && chmod 600 g && rm h", cwd=n1 / "order")
+    said = n1.etcfs("diff", before, "now", "/order", status=1)
+    order = "".join(kind[0] + name for kind, name in re.findall(r"(?m)^(\+\+\+|mode|removed) /order/(\w)", said))
+    expect(order == "+a+b+c+d+e+f+gmgrh+i+j" and said.count("-old\n+new\n") == 8, order)
+    said = sh(f"'{BUILDDIR}/etcfs' --data-dir '{n1.data}' diff {before} now /order >/dev/full", status=2)
+    expect(said.count("etcfs: cannot write") == 1, said)
 
 
 def a_time_means_the_newest_revision_at_that_time(cluster):
@@ -235,7 +248,8 @@ def an_edit_creates_only_what_was_saved(cluster):
 
 if __name__ == "__main__":
     run(SteadyCluster(3), keys_that_fit_in_no_copy_stay_as_they_are, diff_shows_differences_like_diff_1,
-        a_time_means_the_newest_revision_at_that_time, the_log_of_a_directory_has_all_changes_below_it,
+        diff_prints_many_files_in_order, a_time_means_the_newest_revision_at_that_time,
+        the_log_of_a_directory_has_all_changes_below_it,
         an_edit_is_one_revision, an_editor_may_have_quotes, an_edit_never_overwrites_a_change_by_others,
         a_failed_edit_changes_nothing_and_keeps_the_copy, an_edit_creates_only_what_was_saved,
         needs=["setfattr", "etcdctl", "setpriv", "patch"],
