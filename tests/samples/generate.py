@@ -22,7 +22,7 @@ from lib.observers import revision_of
 from lib.recovery import lose, recover
 from lib.users import logged_in
 from sample import (BOOT_ID, BULK, GOOGLE, LOCALHOST, RELEASES, SETUP, Sample, call, encoded, files, history, isolate,
-                    keys, notifying, start, users)
+                    keys, lasting_history, notifying, start, users)
 from sync.test_mounted_services import SYSTEMCTL
 from sync.test_owners import VIM
 
@@ -182,6 +182,38 @@ def make_recovered(sample):
     return lines
 
 
+def make_gap(node, text):
+    """Saves a file between a lock and the changes of a client, and waits until the node has forgotten those."""
+    sh("flock app/main true", cwd=node.mount)
+    fleeting = call(node, "kv/put", key=encoded("/service/leader"), value=encoded(text))["header"]["revision"]
+    sh(logged_in(33, f"echo {text} >app/main"), cwd=node.mount)
+    call(node, "kv/put", key=encoded("/service/leader"), value=encoded("last"))
+    sh(f"echo {text} >app/other", cwd=node.mount)
+    wait(lambda: f'"revision":{fleeting},' not in node.etcfs("log", "--json").replace(" ", ""), "it is forgotten")
+
+
+def make_gaps(sample):
+    """A member with gaps in its history, which was restored from a backup with gaps. Returns the listings of both."""
+    node, backup = sample.node("gaps", 1), sample.folder / "gaps/backup"
+    node.options.update(auto_compaction_retention="1s", history="1d")
+    start(node)
+    sh("mkdir app; echo first >app/main; install -d -o 1234 service", cwd=node.mount)
+    make_gap(node, "second")
+    node.etcfs("backup", backup)
+    saved = lasting_history(node)
+    sh("echo lost >app/main", cwd=node.mount)
+    lost = revision_of(node)
+    node.stop()
+    shutil.rmtree(node.data)
+    node.options["restore"] = backup
+    start(node)
+    sh("echo restored >app/main", cwd=node.mount)
+    make_gap(node, "third")
+    lines = [f"lost {lost}", *files(node.mount), *keys(node), *lasting_history(node)]
+    node.stop()
+    return {"gaps": lines, "backup-with-gaps": saved}
+
+
 # ---- a pair with sync ----
 
 def make_holds(node, machine):
@@ -289,6 +321,8 @@ def generate(release):
             make_pair(sample)
         if release.since("0.5.0"):
             parts["recovered"] = make_recovered(sample)
+        if release.since("0.9.0"):
+            parts.update(make_gaps(sample))
         pack(sample)
     save(release.listing, "".join(f"{part} {line}\n" for part, lines in parts.items() for line in lines))
 

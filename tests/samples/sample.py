@@ -49,7 +49,8 @@ RELEASES = (Release("0.1.0", "a43422e"),   # store 5, log 1, identity 2
             Release("0.5.0", "76505e7d"),  # the notifier, recoveries
             Release("0.6.0", "077e243f"),  # directory stamps
             Release("0.7.0", "084e630d"),  # owners by name, drop-ins
-            Release("0.8.0", "c265d877"))  # late hosts, drop-ins with etcfs-starting@
+            Release("0.8.0", "c265d877"),  # late hosts, drop-ins with etcfs-starting@
+            Release("0.9.0", "a8be8f7f"))  # store 12: gaps in the history, backups with gaps, stored sync lists
 
 
 def isolate(uptime_hours):
@@ -211,6 +212,18 @@ def history(node, first, last):
         events = [(event["record"]["key"], event["type"]) for event in change["events"]]
         lines += _fold(f"event {revision}", [(key, f"{key} {kind}{_value_at(node, key, revision)}")
                                              for key, kind in events])
+    return lines
+
+
+def lasting_history(node):
+    """Each change that the retention has left, and the files after it. etcd's clients can no longer read those."""
+    lines = []
+    for change in reversed([*map(json.loads, node.etcfs("log", "--json").splitlines())]):
+        revision, names = change["revision"], [repr(event["record"]["key"]) for event in change["events"]]
+        people = (f"{role}={change[role]['uid']}:{change[role].get('name', '')}"
+                  for role in ("author", "login") if change.get(role))
+        lines += [" ".join((f"change {revision} {change['time']}", *people, *names)),
+                  *files(node / f".etcfs/at/{revision}/app", f"past {revision}")]
     return lines
 
 

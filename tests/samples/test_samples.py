@@ -13,7 +13,7 @@ from lib.runner import Group, run_groups
 from lib.synced import tree
 from package.machines import config_folder
 from sample import (BULK, GOOGLE, HERE, LOCALHOST, RELEASES, SETUP, Sample, call, encoded, files, history, isolate,
-                    keys, notifying, start, users)
+                    keys, lasting_history, notifying, start, users)
 from sync.test_mounted_services import SYSTEMCTL
 
 FOLDERS_VERSION = 8  # From this cluster version on, directories are not keys.
@@ -182,6 +182,21 @@ def a_recovered_cluster_shows_everything(sample):
     expect(n1.etcfs("backup", "cat", kept, "/app/main") == "before\n", "the state before the recovery can be read")
 
 
+def a_history_with_gaps_is_whole(sample):
+    n1 = sample.node("gaps", 1)
+    start(n1)
+    start(n4 := sample.joiner("gaps", n1))
+    lost = sample.listed("gaps", "lost")[0].split()[1]
+    for node in (n1, n4):
+        _expect_present(sample, "gaps", node)
+        _expect_lines(sample.listed("gaps", "change", "past"), lasting_history(node), f"the history of {node.name}")
+        expect("lost" in node.etcfs("get", "--at", lost, "/app/main", status=1), "a lost revision is refused")
+    _expect_alike(sample, n1, n4)
+    start(restored := sample.node("restored", 2, restore=sample.folder / "gaps/backup", keep_revisions=True))
+    _expect_lines(sample.listed("backup-with-gaps", "change", "past"), lasting_history(restored),
+                  "the history in the backup")
+
+
 def one_member_of_a_pair_is_recovered(sample):
     n1, _ = sample.members("pair", 2)
     lose(n1.start())
@@ -270,6 +285,12 @@ def a_rollout_a_test_and_a_template_continue(sample):
     a.wait_for("named/a", "id sample\nmore\n")
 
 
+def the_stored_sync_list_can_be_exported(sample):
+    n1, _ = _pair(sample)
+    said = n1.etcfs("sync", "export", "--from", "n1")
+    expect("check = ! grep -r typo /etc/app" in said and "own*" in said, f"it has the check and the exception: {said}")
+
+
 def the_git_export_continues(sample):
     n1, _ = _pair(sample)
     repository = sample.folder / "pair/export.git"
@@ -315,7 +336,9 @@ CASES = {members_that_were_killed_stopped_or_behind_and_a_new_one_show_everythin
          the_git_export_continues: "0.4.0",
          a_recovered_cluster_shows_everything: "0.5.0",
          the_notifier_repeats_nothing_and_misses_nothing: "0.5.0",
-         drop_ins_are_those_of_this_release_after_the_repair_of_the_package: "0.7.0"}
+         drop_ins_are_those_of_this_release_after_the_repair_of_the_package: "0.7.0",
+         a_history_with_gaps_is_whole: "0.9.0",
+         the_stored_sync_list_can_be_exported: "0.9.0"}
 
 if __name__ == "__main__":
     run_groups(*(Group(lambda release=release: Opened(release), case, label=release.version)
