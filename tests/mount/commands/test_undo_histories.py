@@ -15,12 +15,12 @@ FIRST, LAST = map(int, os.environ.get("TEST_SEEDS", "1-40").split("-"))
 RULES = 15
 
 
-def no_history_breaks_a_rule(site):
+def no_history_breaks_a_rule(site, kind=undo_histories.History):
     logged_in(1, ":")
     checked, failures = collections.Counter(), []
     for seed in range(FIRST, LAST + 1):
         try:
-            checked += undo_histories.play(site, seed)
+            checked += undo_histories.play(site, seed, kind)
         except Failure as failure:
             failures.append(seed)
             print(f"TEST_SEEDS={seed}-{seed}: {failure}")

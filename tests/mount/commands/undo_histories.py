@@ -432,12 +432,12 @@ class History:
         self.require("after status 0, the edit's lines are gone from its files", not left, left)
 
 
-def play(site, seed):
+def play(site, seed, kind=History):
     """Returns how often each rule was checked."""
     chance = random.Random(seed)
     theme = chance.choice(["keys", "keys", "sudoers", "conf", "conf", "secrets", "secrets", "secrets", "accounts"])
     if theme != "accounts" and chance.random() < 0.85:
-        history = History(site, chance, OnMount(site, chance, seed), Editor(chance, theme, False), theme)
+        history = kind(site, chance, OnMount(site, chance, seed), Editor(chance, theme, False), theme)
         history.play()
         return history.checked
     with site.machines(1) as (machine,):
@@ -447,6 +447,6 @@ def play(site, seed):
         else:
             machine.sh("mkdir app; etcfs sync add --yes /etc/app")
             place, editor = Synced(machine, "/app", "/etc/app"), Editor(chance, theme, True)
-        history = History(site, chance, place, editor, theme)
+        history = kind(site, chance, place, editor, theme)
         history.play()
     return history.checked
