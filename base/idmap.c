@@ -190,6 +190,41 @@ static const struct named_account *idmap_find_locked(struct idmap *map, enum idm
 	return map_find(table, id);
 }
 
+/* ---- the group of synced files ---- */
+
+/* A synced file that favors a group is stored with group 65535, which must have no members (store/object/sync_attr.h).
+ * But containers do use that id, so locally it trades places with this one, which nobody is given. A user namespace
+ * lacks such large ids, and even its root could not change those files, so the two stay in place there. */
+static uint32_t unused_group = IDMAP_NUMBER_FIRST;
+
+static void unused_group_find(void)
+{
+	FILE *file = fopen("/proc/self/gid_map", "re");
+	if (file == NULL)
+		return;
+	char line[64];
+	if (fgets(line, sizeof line, file) != NULL && strstr(line, " 4294967295") == NULL)
+		unused_group = IDMAP_NOBODY_16_BITS;
+	fclose(file);
+}
+
+static uint32_t unused_group_get(void)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	pthread_once(&once, unused_group_find);
+	return unused_group;
+}
+
+static bool idmap_is_swapped(enum idmap_kind kind, uint32_t id)
+{
+	return kind == IDMAP_GROUP && (id == IDMAP_NOBODY_16_BITS || id == unused_group_get());
+}
+
+static uint32_t idmap_swap(uint32_t gid)
+{
+	return gid == IDMAP_NOBODY_16_BITS ? unused_group_get() : IDMAP_NOBODY_16_BITS;
+}
+
 /* ---- the map ---- */
 
 void idmap_configure(struct idmap *map, const char *ranges)
@@ -217,7 +252,7 @@ uint32_t idmap_checksum(struct idmap *map)
 	if (!map->is_on)
 		return 0;
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&map->mutex);
-	uint32_t checksum = crc32c(0, bytes_of_string(map->ranges.text));
+	uint32_t checksum = crc32c(unused_group_get(), bytes_of_string(map->ranges.text));
 	for (enum idmap_kind kind = 0; kind < IDMAP_KINDS; kind++) {
 		const struct idmap_accounts *accounts = idmap_refresh_locked(map, kind);
 		const uint32_t facts[] = {accounts->is_loaded, accounts->checksum};
@@ -274,6 +309,8 @@ uint32_t idmap_stored(void *argument, enum idmap_kind kind, uint32_t id)
 	struct idmap *map = argument;
 	if (!map->is_on || id == 0)
 		return id;
+	if (idmap_is_swapped(kind, id))
+		return idmap_swap(id);
 	if (id > IDMAP_NUMBER_FIRST && id <= IDMAP_NUMBER_FIRST + IDMAP_ID_MAX)
 		return id - IDMAP_NUMBER_FIRST;
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&map->mutex);
@@ -290,6 +327,8 @@ uint32_t idmap_local(void *argument, enum idmap_kind kind, uint32_t id)
 	struct idmap *map = argument;
 	if (!map->is_on || id == 0)
 		return id;
+	if (idmap_is_swapped(kind, id))
+		return idmap_swap(id);
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&map->mutex);
 	if (!idmap_is_hash(id) && !idmap_includes(&map->ranges, id))
 		return id;

@@ -9,7 +9,7 @@
  *   the hash of a name that this machine has        that account's id
  *   the hash of another name                        unchanged, so it grants nothing and survives an edit
  *   a number that goes by name on this machine      IDMAP_NUMBER_FIRST + the number, for the same reasons
- *   any other number                                unchanged
+ *   any other number                                unchanged, but the groups 65535 and IDMAP_NUMBER_FIRST are swapped
  *
  * The accounts come from /etc/passwd and /etc/group, and never from NSS, which can wait for the network or the mount.
  * Accounts whose names collide are locked out, and so are all ids in the ranges if a file cannot be used.

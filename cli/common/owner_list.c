@@ -80,8 +80,10 @@ static uint32_t owner_warn_once(void *accounts, enum idmap_kind kind, uint32_t i
 	static struct map seen[IDMAP_KINDS];
 	static size_t warnings;
 	AUTO_ARENA struct arena arena = {0};
-	if (id == 0 || id == CALLER_NOBODY || id == OWNER_NOBODY_16_BITS || warnings > OWNER_WARNINGS_MAX ||
-	    map_find(&seen[kind], id) != NULL || idmap_is_hash(idmap_stored(&idmap_of_cluster, kind, id)))
+	bool is_same_everywhere =
+	    id == 0 || id == CALLER_NOBODY || id == OWNER_NOBODY_16_BITS || id == IDMAP_NUMBER_FIRST;
+	if (is_same_everywhere || warnings > OWNER_WARNINGS_MAX || map_find(&seen[kind], id) != NULL ||
+	    idmap_is_hash(idmap_stored(&idmap_of_cluster, kind, id)))
 		return id;
 	map_set(&seen[kind], id, seen);
 	terminal_spin_end();

@@ -4,6 +4,7 @@
 #include <grp.h>
 #include <pwd.h>
 
+#include "base/idmap.h"
 #include "base/proto.h"
 #include "base/visible.h"
 #include "cli/history/file_version.h"
@@ -18,7 +19,8 @@ struct owned_file {
 static struct owned_file owned_file_of(const Etcfs__Control__TreeEntry *entry, struct arena *arena)
 {
 	struct owned_file file = {.entry = *entry};
-	bool may_be_synced = entry->uid == 0 && (entry->gid == 0 || entry->gid == SYNC_ATTR_GID);
+	uint32_t synced_gid = idmap_local(&idmap_of_cluster, IDMAP_GROUP, SYNC_ATTR_GID);
+	bool may_be_synced = entry->uid == 0 && (entry->gid == 0 || entry->gid == synced_gid);
 	file.entry.xattrs = arena_zero(arena, entry->n_xattrs + 1, sizeof(void *));
 	file.entry.n_xattrs = 0;
 	for (size_t at = 0; at < entry->n_xattrs; at++) {

@@ -17,7 +17,7 @@
 #define SYNC_ATTR_LITERAL "trusted.etcfs.literal"  /* the content has tags, but they are meant as text */
 #define SYNC_ATTR_REMOVAL "trusted.etcfs.removed." /* the prefix of sync_attr_removal() */
 
-enum { SYNC_ATTR_GID = 65535 /* never assigned, because it is -1 as a 16-bit id */ };
+enum { SYNC_ATTR_GID = 65535 /* rarely assigned, because it is -1 as a 16-bit id; see also base/idmap.c */ };
 
 /* False: the key names no owner, or is not root's. */
 bool sync_attr_find_owner(const struct attr *attr, struct bytes *ret_owner);

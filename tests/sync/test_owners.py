@@ -135,6 +135,19 @@ def saved_directories_look_like_their_originals(site):
         expect(a.sh("stat -c %a:%U etcfs-sync/.kept") == "700:root\n", "only root can reach them")
 
 
+def group_65535_cannot_read_the_files_of_other_groups(site):
+    """Containers often run with that id, so it must also work as an ordinary group."""
+    with site.machines(1) as (a,):
+        a.sh("mkdir app; echo secret >app/key; chmod 640 app/key; chgrp redis app/key; etcfs sync add --yes /etc/app")
+        read = "setpriv --reuid 65535 --regid 65535 --clear-groups cat"
+        sh("mkdir own; echo public >own/file; chmod 640 own/file; chgrp 65535 own/file", cwd=site[1] / "")
+        expect("Permission denied" in sh(f"{read} app/key", cwd=site[1] / "", status=1), "the secret is private")
+        said = sh(f"stat -c %g own/file; {read} own/file", cwd=site[1] / "")
+        expect(said == "65535\npublic\n", said)
+        said = a.sh("etcfs export /app exported; etcfs apply --archive --to /app exported")
+        expect("nothing to do" in said and "warning" not in said, said)
+
+
 def editors_keep_the_owner_in_the_key(site):
     """No machine is running sync, so the key alone carries the owner to the new machine."""
     saves = ("sed -i s/^/x/ main", "sed -i.bak s/^/x/ main; rm main.bak", f"{VIM} -c 's/^/x/' -c wq main",

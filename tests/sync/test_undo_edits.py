@@ -35,7 +35,7 @@ def the_owner_of_a_synced_file_is_shown(site):
               "chown redis: app/f; etcfs sync push --yes /etc/app")
         said = m1.sh("etcfs log --edits -n 1 /etc/app; etcfs undo --dry-run /etc/app")
         expect("/app/f  owner root:root -> redis:redis\n" in said and "xattrs" not in said, said)
-        expect("owner /app/f redis:redis -> root:root\n" in said and "65535" not in said, said)
+        expect("owner /app/f redis:redis -> root:root\n" in said and "2140000000" not in said, said)
 
 
 def an_unpublished_mistake_does_not_cost_the_previous_edit(site):
