@@ -13,6 +13,8 @@ static enum err remote_open_with(struct remote remote, const char *protocols, st
 		*tls = (struct tls_options){.ca_file = files->ca,
 		                            .cert_file = files->cert,
 		                            .key_file = files->key,
+		                            .crl_file = files->crl,
+		                            .crl_is_optional = true,
 		                            .wants_certificate = true,
 		                            .protocols = protocols,
 		                            .only_dials = true};

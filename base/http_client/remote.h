@@ -14,6 +14,7 @@
 /* PEM files for https. NULL: the CAs of the system, and no certificate. The names of the options are for messages. */
 struct remote_files {
 	const char *ca, *cert, *key;
+	const char *crl;                      /* a revocation list, which need not exist */
 	const char *ca_option, *cert_options; /* "--cacert", "--cert and --key" */
 };
 

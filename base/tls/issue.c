@@ -401,12 +401,12 @@ enum err issue_write_crl(const char *directory, struct bytes text, struct proble
 	return err;
 }
 
-/* A new node without the list would let in those whom the others refuse. */
+/* A new node or client without the list would trust those whom the others refuse. */
 static enum err files_pass_crl(struct issue_files *files, const struct issue_request *request, struct problem *problem)
 {
 	const char *path = arena_format(&files->arena, "%s/" TLS_CRL_NAME, request->ca_directory);
 	struct bytes text;
-	if ((request->host_count == 0 && request->profile == NULL) || crl_is_absent(path))
+	if (crl_is_absent(path))
 		return ERR_OK;
 	if (file_read(path, ISSUE_CRL_BYTES_MAX, &files->arena, &text) != ERR_OK || text.size == 0)
 		return problem_set(problem, "%s is empty or unreadable; restore it from the copy on one of the nodes",

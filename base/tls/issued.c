@@ -329,13 +329,13 @@ static struct bytes revocation_encode(const struct survey *survey, const X509_CR
 	return text;
 }
 
-/* A node's directory is copied as a whole, so it must not bring an older list. */
+/* The directory of a node or a user is copied as a whole, so it must not bring an older list. */
 static enum err revocation_write(const struct survey *survey, struct bytes text, struct problem *problem)
 {
 	TRY(issue_write_crl(survey->directory, text, problem));
 	for (size_t at = 1; at < survey->list.count; at++) {
 		const struct issued *item = &survey->list.items[at];
-		if (item->is_current && issued_is_for_daemon(item->kind))
+		if (item->is_current)
 			TRY(issue_write_crl(arena_format(survey->arena, "%s/%s", survey->directory, item->name), text,
 			                    problem));
 	}

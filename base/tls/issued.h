@@ -4,7 +4,7 @@
  *
  *     NAME/node.crt, NAME/user.crt   the current certificates
  *     issued/SERIAL.crt              a copy of each, so that it can be revoked after it was replaced
- *     crl.pem, NAME/crl.pem          the list of revoked certificates, and a copy for each node
+ *     crl.pem, NAME/crl.pem          the list of revoked certificates, and a copy for each holder
  *
  * Any other file *.crt at these two levels counts, too. Release 0.2.0 kept no copies, and openssl(1) made its lists.
  *

@@ -24,6 +24,7 @@ static void endpoint_use_certificates(const char *directory, struct arena *arena
 	if (stat(arena_format(arena, "%s/user.crt", directory), &status) != 0 &&
 	    stat(arena_format(arena, "%s/node.crt", directory), &status) == 0)
 		stem = "node";
+	files->crl = arena_format(arena, "%s/" TLS_CRL_NAME, directory);
 	if (files->ca == NULL)
 		files->ca = arena_format(arena, "%s/" ISSUE_CA_CERT, directory);
 	if (files->cert != NULL || files->key != NULL)

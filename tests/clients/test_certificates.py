@@ -218,6 +218,17 @@ def faults_of_tls_have_a_remedy(certified):
         expect(why in certified.etcfs("status", identity=identity, status=USAGE), why)
 
 
+def a_client_refuses_a_revoked_node(certified):
+    """The node has not received the list, and its thief would ignore it."""
+    stolen = certified.folder / "stolen"
+    shutil.copytree(certified.made, stolen)
+    certified.cert(f"revoke n1 --dir {stolen}")
+    certified.cert(f"user later --dir {stolen}")
+    for name in "alice", "later":
+        said = certified.etcfs("status", identity=["--certificates", stolen / name], status=NO_CONNECTION)
+        expect("the node's certificate has been revoked" in said, said)
+
+
 def the_control_socket_takes_no_names(certified):
     """There, a command would have root's rights, and not those of the user that it names."""
     for words in ("--user anna:secret", f"--certificates {certified.made}/alice"):
@@ -290,7 +301,7 @@ if __name__ == "__main__":
     run(Certified(), openssl_accepts_the_certificates, keys_are_for_nobody_else, mistakes_are_explained,
         no_node_gets_the_key_of_an_administrator, a_full_disk_changes_nothing, other_clients_use_them,
         a_renewal_needs_no_restart, commands_are_the_same_from_afar, a_watch_is_told_from_afar,
-        faults_of_tls_have_a_remedy, the_control_socket_takes_no_names,
+        faults_of_tls_have_a_remedy, a_client_refuses_a_revoked_node, the_control_socket_takes_no_names,
         new_files_of_a_remote_administrator_belong_to_root, remote_administrators_are_told_apart_by_their_certificates,
         users_of_the_machine_have_their_permissions, three_machines_get_an_encrypted_cluster,
         roles_count_when_users_are_enabled, needs=["openssl", "curl", "etcdctl"])
