@@ -32,10 +32,10 @@ static bool shown_has_same_attributes(const struct tree_plan *plan, struct bytes
 {
 	AUTO_ARENA struct arena scratch = {0};
 	struct kv_record then, now;
-	struct attr old, new;
-	return kv_look_at(plan->view, key, revision, &scratch, &then) == ERR_OK && tree_attr(&then, &old) == ERR_OK &&
-	       kv_look(plan->view, key, &scratch, &now) == ERR_OK && tree_attr(&now, &new) == ERR_OK &&
-	       old.mode == new.mode &&attr_permits_same(&old, &new) && bytes_equal(old.xattrs, new.xattrs);
+	struct attr was, is;
+	return kv_look_at(plan->view, key, revision, &scratch, &then) == ERR_OK && tree_attr(&then, &was) == ERR_OK &&
+	       kv_look(plan->view, key, &scratch, &now) == ERR_OK && tree_attr(&now, &is) == ERR_OK &&
+	       was.mode == is.mode && attr_permits_same(&was, &is) && bytes_equal(was.xattrs, is.xattrs);
 }
 
 enum err tree_check_shown(struct tree_plan *plan, int64_t revision)
