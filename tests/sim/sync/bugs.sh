@@ -3,6 +3,7 @@
 # Each promise of the sync simulator catches the bug that is planted for it, within the usual seeds.
 set -e
 # These seeds have found real bugs.
+tests/sim/sync/sim --seed 15652 # a power cut empties passwd- while a user is being removed
 tests/sim/sync/sim --seed 500035 # a failed pull is completed later
 tests/sim/sync/sim --seed 501074 # a push during a test gets no answer
 tests/sim/sync/sim --seed 701402 # a paused machine has another mode for a file that loses a rule
