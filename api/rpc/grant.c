@@ -11,12 +11,12 @@
 #define GRANT_PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-+@"
 
 /* False also if the caller may not learn that, or if roles have refused it. */
-static bool grant_is_free(struct rpc_call *call, struct bytes directory)
+static bool grant_is_free(struct rpc_call *call, struct bytes name)
 {
 	struct kv_directory found;
 	struct kv_record file;
 	struct kv_view *view = kv_view_open(replica_kv(call->service->replica));
-	const struct bytes name = bytes_of(directory.data, directory.size - 1);
+	const struct bytes directory = bytes_of_string(arena_format(&call->arena, "%.*s/", (int)name.size, name.data));
 	bool is_free = !kv_obeys_roles(view, call->caller) && kv_may_read(view, call->caller, name, NULL) &&
 	               kv_directory(view, directory, &found) == ERR_NOT_FOUND &&
 	               kv_look(view, name, &call->arena, &file) == ERR_NOT_FOUND;
@@ -44,9 +44,13 @@ const char *grant_advise(struct rpc_call *call, struct bytes key)
 	const struct bytes below = bytes_from(key, root.size - 1);
 	const char *name = arena_dup_string(&call->arena, bytes_from(below, 1));
 	size_t size = strspn(name, GRANT_PLAIN);
-	if (name[size] != '/' || name[size + 1] == '\0' || size == 0 || name[0] == '.' || top_is_obeyed(below) ||
-	    top_is_reserved(below) || !grant_is_free(call, bytes_of(key.data, root.size + size + 1)))
+	bool is_file = size == below.size - 1, is_in_directory = name[size] == '/' && name[size + 1] != '\0';
+	if (!(is_file || is_in_directory) || size == 0 || name[0] == '.' || top_is_obeyed(below) ||
+	    top_is_reserved(below) || !grant_is_free(call, bytes_of(key.data, root.size + size)))
 		return NULL;
+	if (is_file)
+		return "only root can create top-level names; give this client a directory, and move the key into it "
+		       "(see docs/permissions.md)";
 	return arena_format(
 	    &call->arena,
 	    "only root can create top-level names; to give this client its directory, run as root on %s: "

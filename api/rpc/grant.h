@@ -5,5 +5,6 @@
 #include "api/rpc/call.h"
 
 /* The command with which root gives the refused key's top-level directory to the caller, in the call's arena. NULL if
- * that directory exists, or if nobody but root should have it. */
+ * that directory exists, or if nobody but root should have it. For a new key at the top itself, the advice is to move
+ * it. */
 const char *grant_advise(struct rpc_call *call, struct bytes key);

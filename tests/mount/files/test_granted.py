@@ -32,7 +32,8 @@ def _permissions(path):
 def a_user_cannot_take_a_name_before_root(cluster):
     user = User(cluster[2])
     for key in "/sites/shop.conf", "/motd":
-        user.is_refused("etcdctl", "put", key, "x")
+        said = user.is_refused("etcdctl", "put", key, "x")
+        expect("only root can create top-level names" in said, said)
         user.is_refused("etcfs", "put", key, "x")
     user.is_refused("etcdctl", "put", "/sites/", "x")
     user.is_refused("etcdctl", "lock", "/sites", "true")
