@@ -72,6 +72,7 @@ def the_debian_package_agrees_with_the_rest(_):
     expect(needed <= named, f"missing in Build-Depends of debian/control: {needed - named}")
     version = re.search(r"AC_INIT\(\[etcfs\], \[([^]]+)\]", (TOP / "configure.ac").read_text()).group(1)
     expect((TOP / "debian/changelog").read_text().startswith(f"etcfs ({version})"), "debian/changelog has the version")
+    expect(f"etcfs_{version}_" in (TOP / "packaging/ansible/inventory.yml").read_text(), "the inventory has it too")
 
 
 def _called_packages(*scripts):
