@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/calendar.h"
 #include "base/clock.h"
@@ -56,6 +57,7 @@ enum cli_exit log_filter_read(const struct invocation *invocation, struct arena 
 	}
 	if (invocation->author == NULL)
 		return EXIT_OK;
+	filter->author_text = invocation->author;
 	filter->has_author = regcomp(&filter->author, invocation->author, REG_NOSUB) == 0;
 	return filter->has_author
 	           ? EXIT_OK
@@ -82,10 +84,17 @@ bool log_filter_has_ended(const struct log_filter *filter, const Etcfs__Control_
 	return filter->since.when != NULL && filter_compare(change, &filter->since) < 0;
 }
 
+static bool user_has_uid(const Etcfs__Control__Author *user, const char *uid, struct arena *arena)
+{
+	return user != NULL && strcmp(arena_format(arena, "%" PRIu32, user->uid), uid) == 0;
+}
+
 bool log_filter_shows(const struct log_filter *filter, const Etcfs__Control__Change *change)
 {
 	AUTO_ARENA struct arena arena = {0};
 	if (filter->until.when != NULL && filter_compare(change, &filter->until) > 0)
 		return false;
-	return !filter->has_author || regexec(&filter->author, author_name(change, &arena), 0, NULL, 0) == 0;
+	return !filter->has_author || regexec(&filter->author, author_name(change, &arena), 0, NULL, 0) == 0 ||
+	       user_has_uid(change->author, filter->author_text, &arena) ||
+	       user_has_uid(change->login, filter->author_text, &arena);
 }

@@ -9,6 +9,7 @@
 
 struct log_filter {
 	struct moment since, until; /* `when` is NULL if the option is missing. Both are inclusive. */
+	const char *author_text;    /* It also matches a user whose uid it is. */
 	bool has_author;
 	regex_t author;
 	int64_t before; /* For the first LogRequest: no later change is needed. 0 if it must begin with the newest. */

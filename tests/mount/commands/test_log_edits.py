@@ -3,6 +3,7 @@
 """etcfs log groups the system calls of real tools into edits."""
 
 import json
+import pwd
 import re
 
 from edits import VIM, Team
@@ -111,6 +112,7 @@ def the_filters_select_by_time_revision_and_author(team):
     expect(listed("--since", "1 hour ago") == "876543210", "a time before the history selects everything")
     expect("only goes back" not in team[1].etcfs("log", "--since", "-1h", team.key), "and nothing has been erased")
     expect(listed("--author", "^gam") == "630" and listed("--author", "games", "-n", 2) == "63", "by author")
+    expect(listed("--author", pwd.getpwnam("games").pw_uid) == "630", "by the uid that --revisions shows")
     expect("no such changes" in team[1].etcfs("log", "--author", "absent", team.key, status=3), "nothing matches")
     expect("--author" in team[1].etcfs("log", "--author", "[", status=2), "the pattern is refused")
 
