@@ -199,7 +199,7 @@ static enum cli_exit edit_wait_for_editor(const struct edit *edit)
 	if (editor == NULL || editor[0] == '\0')
 		editor = getenv("EDITOR");
 	if (editor == NULL || editor[strspn(editor, " \t")] == '\0')
-		editor = "vi";
+		editor = "$(command -v editor || echo vi)"; /* On Debian, "editor" is the administrator's choice. */
 	fflush(stdout);
 	pid_t child = fork();
 	if (child < 0)
@@ -213,7 +213,7 @@ static enum cli_exit edit_wait_for_editor(const struct edit *edit)
 		return EXIT_OK;
 	if (WIFEXITED(status) &&
 	    (WEXITSTATUS(status) == EDIT_NOT_STARTED || WEXITSTATUS(status) == EDIT_NOT_STARTED + 1))
-		return command_fail(EXIT_FAILED, "cannot start the editor: %s; check $VISUAL and $EDITOR", editor);
+		return command_fail(EXIT_FAILED, "cannot start the editor; check $VISUAL and $EDITOR");
 	return command_fail(EXIT_FAILED, "the editor exited with an error, so nothing was changed");
 }
 
@@ -370,7 +370,7 @@ const struct command cmd_edit = {
     .arguments = {{.type = ARG_PATH_TO_EDIT}},
     .options = {OPT_TIMEOUT, OPT_CHECK, OPT_MESSAGE},
     .run = command_edit,
-    .help = "Opens a temporary copy of a file or directory in your editor ($VISUAL, $EDITOR or vi), and\n"
+    .help = "Opens a temporary copy of a file or directory in your editor ($VISUAL, $EDITOR, editor or vi), and\n"
             "saves all your changes in one revision when the editor exits. Files keep their mode and owner.\n"
             "A missing file is created if you save it, with mode 644, limited by your umask and the default\n"
             "ACL. In a directory, your editor's backup files are left out.\n"

@@ -138,12 +138,15 @@ def an_edit_is_one_revision(cluster):
     expect(load(cluster[2] / "e/fresh") == "fresh\n", "edit creates a new file")
 
 
-def an_editor_may_have_quotes(cluster):
+def the_editor_may_have_quotes_and_has_a_default(cluster):
     n1 = cluster[1]
     save(n1 / "quoted", "one\n")
     os.environ["EDITOR"] = "sed -i -e 's/one/two words/'"
     n1.etcfs("edit", "/quoted")
     expect(load(n1 / "quoted") == "two words\n", "EDITOR may contain quotes, as with git and crontab")
+    with editor(n1, 'echo default >"$1"'):
+        sh(f"EDITOR= PATH='{n1.folder}' '{BUILDDIR}/etcfs' --data-dir '{n1.data}' edit /quoted")
+    expect(load(n1 / "quoted") == "default\n", "without EDITOR, the system's program 'editor' runs")
 
 
 def an_edit_never_overwrites_a_change_by_others(cluster):
@@ -250,7 +253,8 @@ if __name__ == "__main__":
     run(SteadyCluster(3), keys_that_fit_in_no_copy_stay_as_they_are, diff_shows_differences_like_diff_1,
         diff_prints_many_files_in_order, a_time_means_the_newest_revision_at_that_time,
         the_log_of_a_directory_has_all_changes_below_it,
-        an_edit_is_one_revision, an_editor_may_have_quotes, an_edit_never_overwrites_a_change_by_others,
-        a_failed_edit_changes_nothing_and_keeps_the_copy, an_edit_creates_only_what_was_saved,
+        an_edit_is_one_revision, the_editor_may_have_quotes_and_has_a_default,
+        an_edit_never_overwrites_a_change_by_others, a_failed_edit_changes_nothing_and_keeps_the_copy,
+        an_edit_creates_only_what_was_saved,
         needs=["setfattr", "etcdctl", "setpriv", "patch"],
         exhaustive=[keys_that_fit_in_no_copy_stay_as_they_are])
