@@ -95,7 +95,8 @@ def a_lost_cluster_begins_again_with_everything(cluster):
     last = int(logged.split()[0])
     expect(load(one / f".etcfs/at/{last}/site/a") == load(one / "site/a"), "old revisions can be read")
     lost = int(one.status()["revision"]) - 1000
-    for words in ("get", "--revision", lost, "/site/a"), ("restore", "--yes", "--at", lost, "/site"):
+    for words in (("get", "--revision", lost, "/site/a"), ("restore", "--yes", "--at", lost, "/site"),
+                  ("compact", "--yes", lost), ("undo", "--yes", "--edit", lost)):
         expect("is lost" in one.etcfs(*words, status=1), f"{words[0]} refuses a revision that the restore has skipped")
     expect(not os.path.exists(one / f".etcfs/at/{lost}"), "so does the mount")
     expect("compacted" in one.etcfs("watch", "--revision", last, "/site", status=1), "a watch notices the restore")
