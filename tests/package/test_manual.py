@@ -71,10 +71,10 @@ def the_unit_keeps_the_mount_through_restarts_and_crashes(site):
 
 @after(a_backup_is_made_every_day_or_at_once)
 def a_lost_directory_comes_back(site):
-    for first, last in (("etcfs restore --at", "etcfs restore --at -1h /"), ("etcfs restore --from", None)):
+    from_backup, = PAGE.take("Restoring a file or a directory")
+    for command in "etcfs restore --at -1h /nginx", from_backup.text:
         site[1].run("rm -r /etc.d/nginx")
-        for item in PAGE.take("Restoring a file or a directory", first, last):
-            paste(site[item.machine], item.text.replace("etcfs restore", "etcfs restore --yes"))
+        paste(site[1], f"{command} --yes")
         expect_members(site, 1, 2, 3)
 
 
@@ -98,12 +98,20 @@ def a_lost_disk_is_replaced(site):
     expect_members(site, 1, 2, 3)
 
 
+def follow_step_3(site, number, *changes):
+    """The page's commands for replacing n3, on another machine and with these pairs of old and new text."""
+    for item in PAGE.take("Replacing a disk or a machine", "etcfs setup --replace"):
+        text = functools.reduce(lambda text, change: text.replace(*change), changes, item.text)
+        paste(site[number if item.machine == 3 else item.machine], text.replace("10.0.0.3", f"10.0.0.{number}"))
+
+
 @after(a_cluster_has_worked_for_two_hours)
 def a_machine_is_replaced_at_a_new_address_beside_a_reader(site):
     site[1].run("etcfs member add --read-only web7 https://10.0.0.7:2380")
     site[3].replace()
     new = site[5]
     follow(site, PAGE, "At a new address, with read-only members")
+    follow_step_3(site, 5)
     new.wait_healthy()
     until(lambda: new.run("etcfs members").count("n3") == 1 and members(new)["n3"], READY_SECONDS,
           "the new machine has the place of n3")
@@ -123,7 +131,7 @@ def one_machine_of_three_becomes_a_cluster(site):
     site[3].replace()
     expect("etcfs setup n2=10.0.0.2:2380\n" in recover(site[1]), "it says how to add a machine")
     expect_members(site, 1)
-    follow(site, PAGE, "After losing most machines", "etcfs setup n2")
+    follow_step_3(site, 2, ("--replace n3 ", ""), ("n3", "n2"))
     expect_members(site, 1, 2)
 
 

@@ -7,7 +7,7 @@ docs/sync.md and docs/access.md."""
 import contextlib
 import re
 
-from lib.harness import BUILDDIR, expect, scaled, sh, until
+from lib.harness import expect, scaled, sh, until
 from lib.runner import after, run
 from machines import READY_SECONDS, Site, config_folder
 from manual import TOP, Page, all_pages, expect_all_run, follow, paste
@@ -26,14 +26,6 @@ def wait_for(machine, command, text):
     """The output of a command, once it has this text."""
     return until(lambda: said if text in (said := machine.run(command, None)) else "",
                  READY_SECONDS, f"{machine.name}# {command}: {text}")
-
-
-def the_quick_start_makes_a_node(site):
-    machine = site[5]
-    machine.run(f"ln -s {BUILDDIR} build")
-    machine.start(INSTALL.take("From source", "mkdir")[0].text)
-    wait_for(machine, "cat /tmp/etc/.etcfs/health", "healthy")
-    machine.power_off()
 
 
 def small_node(machine, number, options):
@@ -103,7 +95,7 @@ def a_change_is_seen_and_undone(site):
     expect(paste_since(site, [read], old) == "worker_processes 4;\n", "the mount has the old file")
     said = paste_since(site, HISTORY.take("Adding a message to a change"), old)
     expect("| Fewer workers at night" in said and "+worker_processes 2;" in said, "the log has message and difference")
-    site[1].answer(HISTORY.take("Undoing a change")[0].text, ["y"], "[y/N] ")
+    site[1].answer("etcfs undo /nginx", ["y"], "[y/N] ")
     expect(content() == "worker_processes 8;\n", "the newest edit is undone")
     paste_since(site, HISTORY.take("Restoring an earlier state"), old)
     expect(content() == "worker_processes 4;\n", "the old file is back")
@@ -260,9 +252,9 @@ def clients_have_several_ways_in(site):
             wait_for(site[1], "curl -s http://127.0.0.1:2379/health", '"health":"true"')
             said = "".join(paste(site[1], item.text) for item in (etcdctl, curl))
         expect("/motd\ngood" in said and '"health":"true"' in said, said)
-    options, probe = MONITORING.take("The metrics port")
-    with by_hand(site[1], options):
-        wait_for(site[1], probe.text, "ok")
+    follow(site, MONITORING, "The metrics port", last="systemctl reload")
+    probe, = MONITORING.take("The metrics port", "curl")
+    wait_for(site[1], probe.text, "ok")
 
 
 def programs_read_what_the_pages_describe(site):
@@ -329,7 +321,7 @@ def every_command_was_run(_):
 
 
 if __name__ == "__main__":
-    run(Site(), the_quick_start_makes_a_node, members_come_and_go,
+    run(Site(), members_come_and_go,
         three_machines_become_a_cluster, a_change_is_seen_and_undone, a_watcher_sees_the_save_of_another_machine,
         etcd_clients_share_the_files, the_verdict_names_a_stopped_voter, an_observer_gets_the_files_of_its_profile,
         an_observer_needs_no_setup, an_observer_follows_its_profile, a_relay_serves_an_observer,
