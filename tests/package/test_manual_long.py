@@ -47,7 +47,8 @@ def members_come_and_go(site):
     join_small_node(machine, 3)
     until(lambda: at_n1(status.text).count("follower") == 2, READY_SECONDS, "all three vote")
     machine.run("pkill -KILL -f 'name n3 '")
-    expect("no quorum" in at_n1("etcfs member remove n2", 1), "the quorum stays")
+    wait_for(machine, f"ETCFS_DATA_DIR=n1/data {status.text}", "unreachable")
+    expect("no quorum" in (said := at_n1("etcfs member remove n2", 1)), f"the quorum stays: {said}")
     join_small_node(machine, 4, "--replace n3")
     until(lambda: re.search(r"(?m)^n4 +follower", at_n1(status.text)), READY_SECONDS, "n4 votes")
     for item in CLUSTER.take("removing a node"):
@@ -93,6 +94,8 @@ def a_change_is_seen_and_undone(site):
     expect("workers.conf" in site[1].run(search.text.replace("alice", "root")), "the search finds the edit")
     expect("+worker_processes 8;" in site[1].run(diff.text.replace("-10m", old), 1), "diff shows the change")
     expect(paste_since(site, [read], old) == "worker_processes 4;\n", "the mount has the old file")
+    by_revision = HISTORY.take("Which version a machine had", "cat")[0].text.replace("52", old)
+    expect(site[1].run(by_revision.replace("nginx.conf", "workers.conf")) == "worker_processes 4;\n", "by revision too")
     said = paste_since(site, HISTORY.take("Adding a message to a change"), old)
     expect("| Fewer workers at night" in said and "+worker_processes 2;" in said, "the log has message and difference")
     site[1].answer("etcfs undo /nginx", ["y"], "[y/N] ")
