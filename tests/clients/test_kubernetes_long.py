@@ -10,7 +10,7 @@ import time
 
 import control_plane
 from control_plane import GUIDE, SECONDS, ControlPlane
-from lib.faults import health, wait_ended, wait_finding
+from lib.faults import health
 from lib.harness import Worker, append, expect, load, save, until
 from lib.runner import after, run
 from package.manual import expect_all_run
@@ -265,23 +265,24 @@ def the_api_server_lists_again_after_a_restore(plane):
 
 
 @after(the_default_settings_leave_no_warning)
-def a_full_history_is_a_warning_only_beside_files(plane):
-    """With the defaults, an idle control plane fills the history in two weeks. Smaller limits get there sooner."""
+def the_control_plane_does_not_shorten_the_history(plane):
+    """Its revisions would exceed this limit if they counted, because each would count as at least 512 bytes."""
     for node in plane:
         append(node.folder / "conf", f"history-bytes = 64KiB\nauto-compaction-retention = 20s\n{DEFAULT_HISTORY}")
         plane.reload(node)
+    save(plane[1] / "motd", "old")
+    old = plane[1].status()["revision"]
+    save(plane[1] / "motd", "new")
     plane.ask("POST", f"{CORE}/configmaps", _object("busy", "history"))
-    for number in range(200):  # each revision counts as 512 bytes
-        plane.ask("PUT", f"{CORE}/configmaps/busy", _object("busy", "history", str(number)))
-    until(lambda: all(node.status()["history"]["limit"] == "size" for node in plane), SECONDS, "the history is full")
-    plane[1].etcfs("backup", plane.folder / "another.backup")
-    _expect_findings(plane)
-    save(plane[1] / "motd", "a file")
-    expect("lower --history" in wait_finding(plane[1], "history_short"), "the finding says what to do")
+    for number in range(200):
+        last = plane.ask("PUT", f"{CORE}/configmaps/busy", _object("busy", "history", str(number)))
+    logged = f'"revision":{last["metadata"]["resourceVersion"]},'
+    until(lambda: logged not in plane[1].etcfs("log", "--json", "/registry/configmaps/default/busy", status=None),
+          SECONDS, "the changes of the object are forgotten")
     for node in plane:
-        save(node.folder / "conf", load(node.folder / "conf").replace(DEFAULT_HISTORY, ""))
-    plane.follow("History")
-    wait_ended(plane[1], "history_short")
+        expect(node.status()["history"]["limit"] == "age" and load(node / f".etcfs/at/{old}/motd") == "old",
+               f"{node.name} still has the old file: {node.status()['history']}")
+    plane[1].etcfs("backup", plane.folder / "another.backup")
     _expect_findings(plane)
     _expect_scheduled(plane, "history")
     expect_all_run([GUIDE], {})
@@ -290,5 +291,5 @@ def a_full_history_is_a_warning_only_beside_files(plane):
 if __name__ == "__main__":
     run(ControlPlane(), pods_are_scheduled, nothing_is_lost_in_compactions, nothing_is_lost_when_leaders_are_killed,
         nothing_is_lost_in_reloads, the_default_settings_leave_no_warning, the_api_server_lists_again_after_a_restore,
-        a_full_history_is_a_warning_only_beside_files,
+        the_control_plane_does_not_shorten_the_history,
         needs=["etcdctl", "ip", "nsenter", "openssl"], prepare=control_plane.prepare, seconds=1500)
