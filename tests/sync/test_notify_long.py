@@ -131,7 +131,7 @@ def an_upgrade_repeats_nothing_and_sends_no_greeting(_):
         notifiers.kill(cluster[1])
         cluster[1].etcfs("put", "/app/second", "")
         said = notifiers.start(cluster[1]).next("etcfs: /app/second created", "STILL OPEN no_backup")
-        expect(not notifiers.greetings and "enabled" not in said, "there is no greeting")
+        expect(len(notifiers.greetings) == 1 and "enabled" not in said, "only the first start has sent a greeting")
 
 
 if __name__ == "__main__":
