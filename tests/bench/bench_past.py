@@ -40,7 +40,8 @@ def _listing(stack, program, options):
     revision = _import(node, "listed", DIRECTORY_FILES)
     _import(node, "gone", PASSING_FILES // options.divisor)
     node.etcfs("del", "--recursive", "/gone")
-    return partial(seconds_of, "ls -l > /dev/null", node / f".etcfs/at/{revision}/listed/d0")
+    # With the directory as its working directory, ls would not look up the revision for each file.
+    return partial(seconds_of, f"ls -l '{node.mount}/.etcfs/at/{revision}/listed/d0' > /dev/null", "/")
 
 
 def _distant_diff(stack, program, _):
