@@ -69,7 +69,8 @@ static int64_t compactor_expired(const struct compactor *compactor, struct kv_vi
 	return MAX(MAX(compactor->by_retention, compactor->by_quota), compacted);
 }
 
-/* Returns the revision before which only files have a history. It has expired, and the leader has compacted it. */
+/* Returns the revision up to which the retention has expired, and the leader has already compacted the keys of etcd's
+ * clients. Before that revision, only files still have a history. */
 static int64_t compactor_files_end(const struct compactor *compactor, struct kv_view *view)
 {
 	int64_t compacted = compactor_forgets(view) ? kv_view_complete_from(view) : kv_view_etcd_compacted(view);

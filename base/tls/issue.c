@@ -401,7 +401,7 @@ enum err issue_write_crl(const char *directory, struct bytes text, struct proble
 	return err;
 }
 
-/* A new node or client without the list would trust those whom the others refuse. */
+/* Each new certificate comes with the revocation list. Without it, its holder would accept revoked certificates. */
 static enum err files_pass_crl(struct issue_files *files, const struct issue_request *request, struct problem *problem)
 {
 	const char *path = arena_format(&files->arena, "%s/" TLS_CRL_NAME, request->ca_directory);

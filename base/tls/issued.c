@@ -329,7 +329,8 @@ static struct bytes revocation_encode(const struct survey *survey, const X509_CR
 	return text;
 }
 
-/* The directory of a node or a user is copied as a whole, so it must not bring an older list. */
+/* Administrators copy the whole directory of a node or a user to its machine. So each of these directories gets the new
+ * revocation list too, or such a copy would install an outdated one. */
 static enum err revocation_write(const struct survey *survey, struct bytes text, struct problem *problem)
 {
 	TRY(issue_write_crl(survey->directory, text, problem));

@@ -264,7 +264,8 @@ enum err kv_changes_measure(struct kv_changes *changes, const struct kv_change *
 
 /* ---- gaps ---- */
 
-/* The history cannot begin inside a gap, so a compaction stops at the change before it. No file changes in a gap. */
+/* Forgotten changes leave gaps in the change log, but the log must begin with a change. So a compaction up to a
+ * revision in a gap stops at the last change before that gap. The files are the same at both revisions. */
 enum err kv_compaction_end(struct kv_view *view, int64_t revision, int64_t *ret_revision)
 {
 	struct kv_change change = {.revision = revision};
