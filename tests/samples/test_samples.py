@@ -306,8 +306,9 @@ def the_notifier_repeats_nothing_and_misses_nothing(sample):
     n1, _ = _pair(sample)
     with notifying(n1) as mails:
         _wait(lambda: "/app/missed" in load(mails), "the change after its stop is reported")
-    expect("/app/reported" not in load(mails) and "enabled" not in load(mails) and
-           "STILL OPEN no_backup" in load(mails), f"it knows what was reported: {load(mails)}")
+        _wait(lambda: "STILL OPEN no_backup" in load(mails), "the text follows its subject, and knows the finding")
+    expect("/app/reported" not in load(mails) and "enabled" not in load(mails),
+           f"it knows what was reported: {load(mails)}")
 
 
 def drop_ins_are_those_of_this_release_after_the_repair_of_the_package(sample):
