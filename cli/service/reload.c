@@ -174,7 +174,9 @@ static void reload_find_trouble(struct reload *reload)
 	const struct rewrite *rewrite = rewrites_find(&reload->rewrites);
 	if (rewrite != NULL) {
 		const char *text = arena_format(
-		    &arena, "%.200s %s may not be reloaded; keep such files on the local disk",
+		    &arena,
+		    "%.200s %s may not be reloaded; keep such files on the local disk. If you made these "
+		    "changes yourself, touch one of the files",
 		    table_escape(rewrite->key, 0, &arena),
 		    rewrite->is_new || rewrite->is_gone
 		        ? "is one of the files that the service, its reload or its check keeps creating, so new and "
@@ -206,7 +208,8 @@ static void reload_plan(struct reload *reload, enum watcher_due due)
 		reload->delay_ms = random_below(&reload->random, reload->spread_ms + 1);
 	}
 	reload->due = MAX(reload->due, due);
-	reload->due_ms = MIN(now_ms + RELOAD_SETTLE_MS, reload->first_ms + RELOAD_SETTLE_MAX_MS) + reload->delay_ms;
+	reload->due_ms = MIN(now_ms + RELOAD_SETTLE_MS, reload->first_ms + RELOAD_SETTLE_MAX_MS) + reload->delay_ms +
+	                 rewrites_pause_ms(&reload->rewrites);
 }
 
 /* Returns NULL if the node does not answer. */
@@ -430,7 +433,7 @@ static bool reload_run_once(struct reload *reload)
 	reload_note_outcome(reload);
 	reload->checksum = reload->followed.checksum;
 	reload->rechecks = 0;
-	rewrites_note_run(&reload->rewrites, 2 * (clock_steady_ms() - began_ms) + reload->spread_ms);
+	rewrites_note_run(&reload->rewrites, clock_steady_ms() - began_ms, reload->spread_ms);
 	rewrites_note_end(&reload->rewrites, reload_find_end(reload));
 	return true;
 }

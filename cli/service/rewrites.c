@@ -8,7 +8,8 @@
 #include "base/proto.h"
 
 enum {
-	REWRITES_RUNS = 5, /* A person or a script rarely saves the same file during so many runs, and never between. */
+	REWRITES_HABIT_RUNS = 5, /* A person rarely saves during so many runs, and never between them. */
+	REWRITES_OWN_RUNS = 9,   /* A script may, so this node's changes must also outlast the runs with a pause. */
 	/* A check that writes only what another machine has overwritten leaves the file alone in some runs. */
 	REWRITES_GAP_RUNS = 3,
 	REWRITES_OTHERS_MS = 10000,
@@ -34,13 +35,13 @@ static bool rewrites_is_kept(const struct rewrites *rewrites, const struct rewri
 
 static void rewrites_count(const struct rewrites *rewrites, struct rewrite *rewrite)
 {
-	if (rewrite->last_run != rewrites->run && rewrite->runs < REWRITES_RUNS)
+	if (rewrite->last_run != rewrites->run && rewrite->runs < REWRITES_OWN_RUNS)
 		rewrite->runs++;
 	rewrite->last_run = rewrites->run;
 }
 
 /* Only now is it known which new files were not temporary ones. */
-void rewrites_note_run(struct rewrites *rewrites, uint64_t lag_ms)
+void rewrites_note_run(struct rewrites *rewrites, uint64_t run_ms, uint64_t spread_ms)
 {
 	for (size_t at = rewrites->count; at-- > 0;) {
 		struct rewrite *rewrite = &rewrites->all[at];
@@ -58,7 +59,9 @@ void rewrites_note_run(struct rewrites *rewrites, uint64_t lag_ms)
 	if (!rewrites_is_recent(rewrites, &rewrites->others_series))
 		rewrites->others_series.runs = 0;
 	rewrites->run++;
-	rewrites->others_ms = REWRITES_OTHERS_MS + lag_ms;
+	rewrites->run_ms = run_ms;
+	/* Another machine may have to finish a run and a pause before its next run. */
+	rewrites->others_ms = REWRITES_OTHERS_MS + 3 * run_ms + spread_ms;
 }
 
 void rewrites_note_end(struct rewrites *rewrites, int64_t revision)
@@ -77,17 +80,18 @@ static struct rewrite *rewrites_lookup(struct rewrites *rewrites, struct bytes k
 
 static bool rewrites_is_certain(const struct rewrite *rewrite)
 {
-	return rewrite->is_own && rewrite->runs >= REWRITES_RUNS;
+	return rewrite->is_own && rewrite->runs >= REWRITES_OWN_RUNS;
 }
 
 static bool rewrites_has_series(const struct rewrites *rewrites, bool is_own)
 {
-	return (is_own ? rewrites->own_series.runs : rewrites->others_series.runs) >= REWRITES_RUNS;
+	return is_own ? rewrites->own_series.runs >= REWRITES_OWN_RUNS
+	              : rewrites->others_series.runs >= REWRITES_HABIT_RUNS;
 }
 
 static bool rewrites_is_ignored(const struct rewrites *rewrites, const struct rewrite *rewrite)
 {
-	return rewrite->runs >= REWRITES_RUNS ||
+	return rewrite->runs >= (rewrite->is_own ? REWRITES_OWN_RUNS : REWRITES_HABIT_RUNS) ||
 	       ((rewrite->is_new || rewrite->is_gone) && rewrites_has_series(rewrites, rewrite->is_own));
 }
 
@@ -115,7 +119,7 @@ bool rewrites_add(struct rewrites *rewrites, const Etcfs__Control__Event *event,
 	if (is_own)
 		rewrites_count(rewrites, &rewrites->any);
 	else if (rewrite != NULL && rewrite->is_own)
-		return rewrite->runs >= REWRITES_RUNS;
+		return rewrites_is_certain(rewrite);
 	else if (!rewrites_are_habit(rewrites))
 		return false;
 	if (rewrite == NULL && rewrites->count == REWRITES_KEYS_MAX)
@@ -133,7 +137,12 @@ bool rewrites_add(struct rewrites *rewrites, const Etcfs__Control__Event *event,
 
 bool rewrites_are_habit(const struct rewrites *rewrites)
 {
-	return rewrites->any.runs >= REWRITES_RUNS;
+	return rewrites->any.runs >= REWRITES_HABIT_RUNS;
+}
+
+uint64_t rewrites_pause_ms(const struct rewrites *rewrites)
+{
+	return rewrites_are_habit(rewrites) && rewrites->any.runs < REWRITES_OWN_RUNS ? rewrites->run_ms : 0;
 }
 
 const struct rewrite *rewrites_find(const struct rewrites *rewrites)

@@ -13,6 +13,8 @@ from lib.runner import cases_in, run
 from lib.synced import ARRIVAL_SECONDS
 from sync.test_keys import ObservedSite
 
+LOOP_SECONDS = 3 * ARRIVAL_SECONDS  # for up to ten runs and four pauses
+
 # $ROOT/units/UNIT.PROPERTY is a property. A restart runs the command of the etcfs-starting@ unit that a drop-in
 # wants, and fails while `crashes` exists. A reload fails while `busy` exists.
 SYSTEMCTL = r"""#!/bin/sh
@@ -137,7 +139,7 @@ def files_that_change_during_each_check_are_never_reloaded(site):
         a.sh("etcfs service add app --check 'test ! -e $ROOT/writes || date +%N >/etc/app/stamp'")
         with _watching(site, a):
             a.sh("rm $ROOT/units/calls; touch $ROOT/writes app/conf")
-            until(lambda: "/app/stamp is rewritten" in site[1].etcfs("rollout", "/app", status=None), ARRIVAL_SECONDS,
+            until(lambda: "/app/stamp is rewritten" in site[1].etcfs("rollout", "/app", status=None), LOOP_SECONDS,
                   "the runs end, and the report names the file")
             expect(not (a.root / "units/calls").exists(), "no unchecked version is reloaded")
             a.sh("rm $ROOT/writes; echo other >app/conf; etcfs rollout --wait /app")
@@ -149,8 +151,20 @@ def a_check_that_leaves_a_new_file_each_time_does_not_loop(site):
         with _watching(site, a):
             a.sh("touch $ROOT/writes app/conf")
             until(lambda: re.search(r"watcher for 'app.service': /app/log.* keeps creating",
-                                    site[1].etcfs("rollout", "/app", status=None)), ARRIVAL_SECONDS, "the runs end")
+                                    site[1].etcfs("rollout", "/app", status=None)), LOOP_SECONDS, "the runs end")
             a.sh("rm $ROOT/writes; echo other >app/conf; etcfs rollout --wait /app")
+
+
+def a_script_that_saves_right_after_each_reload_gets_its_last_save_loaded(site):
+    with _machine(site) as a:
+        a.sh("etcfs service add app --check 'cp /etc/app/conf $ROOT/checked'; : >$ROOT/units/calls")
+        with _watching(site, a):
+            for number in range(8):
+                before = load(a.root / "units/calls")
+                save(site[1] / "app/conf", f"{number}\n")
+                until(lambda before=before: load(a.root / "units/calls") != before, ARRIVAL_SECONDS,
+                      f"save {number} is reloaded")
+            a.sh("etcfs rollout --wait /app; grep -x 7 $ROOT/checked")
 
 
 def after_a_second_typo_both_edits_are_listed(site):

@@ -2,6 +2,7 @@
 #include "tests/unit/unit.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/proto.h"
 #include "cli/service/rewrites.h"
@@ -40,7 +41,7 @@ static unsigned count_runs(struct rewrites *rewrites, struct round odd, struct r
 	unsigned runs = 0;
 	for (bool is_due = true; is_due && runs < ROUNDS_MAX;) {
 		const struct round *round = ++runs % 2 != 0 ? &odd : &even;
-		rewrites_note_run(rewrites, 0);
+		rewrites_note_run(rewrites, 0, 0);
 		rewrites_note_end(rewrites, 1);
 		is_due = causes_run(rewrites, round->own, 1, true);
 		is_due |= causes_run(rewrites, round->own_edit, 2, true);
@@ -55,13 +56,13 @@ static void loops_end_and_edits_are_never_ignored(void **state)
 		struct round odd, even;
 		unsigned runs;
 	} rows[] = {
-	    {{.own = "/stamp"}, {.own = "/stamp"}, 5},
-	    {{.own = "/stamp", .other = "/stamp"}, {.own = "/stamp", .other = "/stamp"}, 5},
+	    {{.own = "/stamp"}, {.own = "/stamp"}, 9},
+	    {{.own = "/stamp", .other = "/stamp"}, {.own = "/stamp", .other = "/stamp"}, 9},
 	    {{.own = "/stamp.n1", .other = "/stamp.n2"}, {.own = "/stamp.n1", .other = "/stamp.n2"}, 9},
 	    {{.own = "/stamp.n1", .other = "/stamp.n2"}, {.own = "/stamp.n1", .other = "/stamp.n3"}, 13},
-	    {{.own = "/owner"}, {.other = "/owner"}, 9},
-	    {{.own = "+/log#"}, {.own = "+/log# /log#"}, 6},
-	    {{.own = "+/log# -/log<"}, {.own = "+/log# -/log<"}, 6},
+	    {{.own = "/owner"}, {.other = "/owner"}, 17},
+	    {{.own = "+/log#"}, {.own = "+/log# /log#"}, 10},
+	    {{.own = "+/log# -/log<"}, {.own = "+/log# -/log<"}, 10},
 	    {{.own = "+/a#", .other = "+/b#"}, {.own = "+/a#", .other = "+/c# -/b<"}, 10},
 	    {{.own = "+/tmp# -/tmp#"}, {.own = "+/tmp# -/tmp#"}, ROUNDS_MAX}, /* reload_changes.h deals with these */
 	    {{.own = "+/a#"}, {.own_edit = "+/a#"}, ROUNDS_MAX},
@@ -84,8 +85,44 @@ static void loops_end_and_edits_are_never_ignored(void **state)
 	}
 }
 
+/* A script saves every `period_ms`, whatever the watcher does. The watcher runs half a second after it has heard of a
+ * save. Returns whether it has ignored one. */
+static bool ignores_a_save(int64_t run_ms, int64_t period_ms)
+{
+	struct rewrites rewrites = {0};
+	bool is_ignored = false;
+	int64_t save_ms = period_ms, heard_ms = 0;
+	for (unsigned run = 0; run < ROUNDS_MAX; run++) {
+		while (save_ms < heard_ms + 500 + (int64_t)rewrites_pause_ms(&rewrites)) {
+			is_ignored |= !causes_run(&rewrites, "/conf", save_ms, true);
+			if (rewrites_pause_ms(&rewrites) == 0)
+				heard_ms = save_ms;
+			save_ms += period_ms;
+		}
+		int64_t end_ms = heard_ms + 500 + (int64_t)rewrites_pause_ms(&rewrites) + run_ms;
+		rewrites_note_run(&rewrites, (uint64_t)run_ms, 0);
+		rewrites_note_end(&rewrites, end_ms);
+		heard_ms = MAX(end_ms, save_ms);
+		do {
+			is_ignored |= !causes_run(&rewrites, "/conf", save_ms, true);
+			save_ms += period_ms;
+		} while (save_ms <= end_ms);
+	}
+	rewrites_fini(&rewrites);
+	return is_ignored;
+}
+
+static void regular_saves_during_slow_runs_are_never_ignored(void **state)
+{
+	for (int64_t run_ms = 1000; run_ms <= 60000; run_ms += 700)
+		for (int64_t period_ms = 1000; period_ms <= 2 * run_ms; period_ms += 130)
+			if (ignores_a_save(run_ms, period_ms))
+				fail_msg("runs of %d ms, a save every %d ms", (int)run_ms, (int)period_ms);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(loops_end_and_edits_are_never_ignored)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(loops_end_and_edits_are_never_ignored),
+	                                   cmocka_unit_test(regular_saves_during_slow_runs_are_never_ignored)};
 	return UNIT_RUN(tests);
 }
