@@ -90,11 +90,14 @@ def names_of_members_stay_text(cluster):
 def saves_count_on_all_nodes_and_their_latency_on_one(cluster):
     start(cluster)
     writer, other = cluster[1], cluster[3]
-    until(lambda: figure_of(other, "saves") == "0", SECONDS, "it sees the cluster")
-    before, latency = writer.status()["revision"], figure_of(other, "latency")  # A new node announces its mount.
+    cluster.wait_applied()
+    until(lambda: figure_of(other, "saves").isdigit(), SECONDS, "it sees the cluster")
+    # A new node announces its mount. That counts as a save if the page has taken a sample before it.
+    earlier, latency = int(figure_of(other, "saves")), figure_of(other, "latency")
+    before = writer.status()["revision"]
     for number in range(10):
         save(writer / "unmentionable", str(number))
-    saves = int(writer.status()["revision"]) - int(before)
+    saves = earlier + int(writer.status()["revision"]) - int(before)
     until(lambda: figure_of(other, "saves") == str(saves), SECONDS, f"the page shows {saves} saves")
     expect(re.fullmatch(r"[\d.]+ [µm]?s", figure_of(writer, "latency")), page_of(writer))
     expect(figure_of(other, "latency") == latency, page_of(other))
