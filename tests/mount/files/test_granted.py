@@ -107,8 +107,9 @@ def what_clients_shared_before_the_first_mount_stays_shared(cluster):
     before = etcdctl.get(node, "/present/key")
     node.stop()
     node.options["mount"] = node.mount
+    starts = node.logged(" ready ")
     node.start().wait_ready()
-    node.wait_logged(" ready ")
+    node.wait_logged(" ready ", starts)  # The mount serves before the top directory is closed.
     expect(etcdctl.get(node, "/present/key") == before, "the clients' keys are unchanged")
     user.does("etcdctl", "del", "--prefix", "/many")
     user.does("etcdctl", "del", "/present/key")
