@@ -244,7 +244,8 @@ def a_start_only_warns_of_what_earlier_versions_took(site):
 def a_duration_needs_a_unit_unless_the_node_already_runs_with_it(site):
     site.node.ensure_stopped()
     site.write(heartbeat_interval="100", election_timeout="1000")
-    site.node.start().wait_ready()
+    served = site.logged("serving")
+    site.node.start().wait_ready().wait_logged(" serving ", served)  # By then it has written doubtful.options.
     expect(site.check().returncode == 0, "etcd's options need no unit")
     site.write(read_timeout="5000")
     expect(site.check().returncode == USAGE and "5000ms" in site.check().stderr, "a new value is refused")
