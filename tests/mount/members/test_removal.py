@@ -121,7 +121,8 @@ def a_read_only_member_loses_its_certificate_too(site):
     shutil.copytree(site.install(node).wait_ready().folder / CERTIFICATES, site.folder / "reader")
     site[1].etcfs("member", "remove", node.name)
     node.wait_removed()
-    site.wait_refused(site[1], "reader")
+    for other in site.running:  # The leader refuses it before it has stored the list, which the next case reads.
+        site.wait_refused(other, "reader")
 
 
 @after(a_removed_machine_stays_out)
