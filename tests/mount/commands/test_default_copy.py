@@ -29,6 +29,8 @@ def _start(node, *lines):
 def _save_copied(node, name, copy=None, seconds=SECONDS):
     save(node / name, name)
     until(((copy or node.data / "copy") / "files" / name).exists, seconds, f"the copy has {name}")
+    # A first copy can be shown only once it has its mark, which follows the files.
+    until(lambda: "\netcfs_copy_revision 0\n" not in load(node / ".etcfs/metrics"), SECONDS, "the copy has a revision")
 
 
 def _run(node, status=0, **action):
