@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lib import restarts
 from lib.cluster import READY_SECONDS, is_mounted
-from lib.harness import errno_of, expect, load, until
+from lib.harness import errno_of, expect, load, scaled, until
 from lib.runner import Group, after, run_groups
 from owned import NAMES, Machines, add_account, expect_readers, on, remove_account, share_mounts, user
 from test_permissions import allowed, gateway, succeeds
@@ -240,6 +240,8 @@ def the_first_file_of_a_cluster_already_has_a_name(site):
         node.stop()
         node.forget()
         node.options.update(initial_cluster=f"{site[1].peer},{site[2].peer}", join=None, copy_to=None)
+    patience = f"{scaled(READY_SECONDS):.0f}s"  # for the start of the other node, and an election
+    site[1].options.update(read_timeout=patience, write_timeout=patience)
     node = site[1].start()
     until(lambda: is_mounted(node.mount), READY_SECONDS, "the mount is there")
     with ThreadPoolExecutor() as pool:
