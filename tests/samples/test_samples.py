@@ -70,8 +70,9 @@ def _expect_whole(sample, part, node):
 
 def _expect_alike(sample, *nodes):
     """A member that had applied the log differently would be repaired by the majority, which hides its mistake."""
+    revision = etcdctl.revision(nodes[0])  # The nodes make one of their own soon after the version has risen.
     sample.wait_applied(*nodes)
-    hashes = {call(node, "maintenance/hashkv")["hash"] for node in nodes}
+    hashes = {call(node, "maintenance/hashkv", revision=revision)["hash"] for node in nodes}
     expect(len(hashes) == 1, f"all members have the same checksum: {hashes}")
     expect(not any(node.status()["differs"] or (node.data / "replaced").exists() for node in nodes), "none differed")
 
