@@ -56,6 +56,7 @@ def a_check_that_already_fails_lets_an_undo_through_sync(site):
 
 def the_journal_has_the_revision_of_each_installed_file(site):
     with site.syncing(1, APP, "") as (a,):
+        a.settle()  # A new service stores its list in the cluster, which also makes a revision.
         a.sh(f"cd {site[1] / 'app'}; etcfs together . sh -c 'rm other; touch $(seq 30)'")
         wanted = [f'sync_taken file="/etc/app/{name}" revision={_revision(site)}\n' for name in range(1, 31)]
         wanted.append('sync_taken file="/etc/app/other" removed=1 revision=')
