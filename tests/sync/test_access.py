@@ -219,11 +219,11 @@ def a_failing_check_blocks_no_revocation_whatever_it_prints(site):
 def rollout_offers_to_undo_a_typo_but_not_a_revocation(site):
     setup = f"{PEOPLE}; cd ..; echo good >extra"
     with site.syncing(1, setup, "--check '! grep typo /etc/ssh/extra'", path="/etc/ssh") as (a,):
-        a.settle("/etc/ssh")  # Earlier cases may have left silent machines, so a rollout would not end.
+        a.settle("/etc/ssh")  # Earlier cases may have left silent machines, so only a failure ends a rollout.
         site[1].etcfs("put", "/ssh/extra", "typo")
         site[1].etcfs("del", "/ssh/keys/bert")
         a.wait_for("ssh/keys/bert", None)
-        said = a.settle("/etc/ssh").sh("etcfs rollout /ssh", status=1)
+        said = a.settle("/etc/ssh").sh("etcfs rollout --wait /ssh", status=1)
         expect(said.count("etcfs undo --edit") == 1 and ": /ssh/extra\n" in said, said)
 
 

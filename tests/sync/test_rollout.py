@@ -277,9 +277,11 @@ def a_rebuilt_member_is_not_done_until_it_syncs_or_gives_up_each_path(site):
         n3.start().wait_ready()
         site.wait_voters(n1, n2, n3)
         c.serve()
-        until(lambda: "n3: /etc/app: the machine has not synced this path since it was rebuilt" in
-              _rollout(n2, "--timeout 1ms /app", None), ARRIVAL_SECONDS, "the rollout objects")
-        expect("'etcfs sync export --from n3'" in _rollout(n2, "--timeout 1ms /app", 1), "it names the stored list")
+        said = until(lambda: "n3: /etc/app: the machine has not synced this path since it was rebuilt" in
+                     (text := _rollout(n2, "--timeout 1ms /app", None)) and text,
+                     ARRIVAL_SECONDS, "the rollout objects")
+        expect("'etcfs sync export --from n3'" in said, f"it names the stored list: {said}")
+        _rollout(n2, "--timeout 1ms /app", 1)
         _wait_findings(n2, ["n3 sync_stopped"])
         c.sync("add --yes /etc/app")
         _rollout(n2, f"{WAIT} /app")
