@@ -157,9 +157,9 @@ def a_file_that_the_check_keeps_rewriting_is_held(site):
         options = f"--check 'test ! -e $ROOT/writes || date +%N >/etc/app/{name}' {reload}"
         with site.syncing(1, APP, options) as (a,):
             a.settle().sh("touch $ROOT/writes; echo new >app/main")
+            until(lambda: site[1].etcfs("get", "/app/main") == "new\n", ARRIVAL_SECONDS, "the edit is sent")
             until(lambda a=a: set(a.causes().values()) - {""} == {"generated"}, ARRIVAL_SECONDS,
                   f"only {name} is left, and it is held")
-            expect(site[1].etcfs("get", "/app/main") == "new\n", "the edit is sent")
 
 
 def a_failing_check_that_writes_below_the_path_waits_for_its_retry(site):
