@@ -149,7 +149,7 @@ def make_project(folder, files):
 def follower_with(cluster, project):
     """Returns a follower. The cluster then has the project at /project."""
     node = cluster.followers()[0]
-    node.etcfs("apply", "--to", "/project", project, seconds=LONG_SECONDS)
+    node.etcfs("apply", "--with-secrets", "--to", "/project", project, seconds=LONG_SECONDS)  # including .git
     if node.options.get("copy_to"):
         wait_copied(cluster)
     return node
