@@ -382,7 +382,8 @@ void commands_reload(struct round *round)
 		commands_resume_reload(round);
 		return;
 	}
-	if (!is_due && round->is_asked)
+	/* A later round's report answers the same question, so it must not forget a failed unit. */
+	if (!is_due && (round->is_asked || round->had_failed_reload))
 		round->unit_failure = reload_find_failure(round->synced, &round->arena);
 	if (!is_due || names_have(&state->names, name_is_staged))
 		return;

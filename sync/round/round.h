@@ -47,6 +47,7 @@ struct round {
 	bool is_adding;                /* as in struct policy */
 	bool was_unwatched;            /* no service has seen the local changes as they were made */
 	bool is_asked;                 /* the round answers a new question of the node */
+	bool had_failed_reload;        /* according to the previous round's report */
 	bool others_are_pending;       /* when it began, another path had not finished with a change of the cluster */
 	const struct changes *changes; /* these two as in struct scope */
 	int64_t revision;
@@ -56,7 +57,7 @@ struct round {
 	struct undo *undo;                            /* see sync/round/undo.h; NULL: none */
 
 	/* The outcome: */
-	const char *unit_failure; /* from reload_find_failure(), if the round answers a question */
+	const char *unit_failure; /* from reload_find_failure(), if the round has looked */
 	enum round_phase phase;
 	struct state state;
 	struct source source;

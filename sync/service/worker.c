@@ -389,6 +389,8 @@ static void worker_round(struct worker *worker)
 	                      .probed = worker->probe.has_result ? &worker->probe.result : NULL,
 	                      .acceptance = (const Etcfs__Control__Acceptance *)worker->acceptance,
 	                      .agreed = &worker->agreement.agreed,
+	                      .had_failed_reload =
+	                          worker->outcome->state == ETCFS__CONTROL__FOLLOWED_STATE__reload_failed,
 	                      .is_asked = worker->moment.question != worker->outcome->question};
 	round_run(&round);
 	uint64_t again_ms = agreement_seek(&worker->agreement, &round);

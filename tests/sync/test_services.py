@@ -74,6 +74,9 @@ def a_unit_that_fails_later_is_not_done(site):
         a.serve().sh("etcfs rollout --wait /app; touch $ROOT/failed")
         said = a.sh("etcfs rollout --wait /app", status=1)
         expect("app has failed" in said and "systemctl restart app" in said, said)
+        a.sh(": >$ROOT/calls; touch app")
+        until(lambda: a.sh("grep show $ROOT/calls", status=None), ARRIVAL_SECONDS, "the next round looks at it again")
+        until(lambda: "reload_failed" in site[1].etcfs("health", status=None), ARRIVAL_SECONDS, "it stays reported")
         a.sh("touch $ROOT/standby; etcfs rollout --wait /app; rm $ROOT/standby $ROOT/failed; etcfs rollout --wait /app")
 
 
