@@ -94,7 +94,8 @@ def a_failed_reload_is_repeated_and_a_restart_loop_is_reported(site):
     with _machine(site) as a:
         a.sh("etcfs service add app")
         with _watching(site, a):
-            a.sh("touch $ROOT/units/busy app/conf; ! etcfs rollout --wait /app; rm $ROOT/units/busy")
+            a.sh("touch $ROOT/units/busy app/conf; etcfs rollout --wait /app", 1)
+            a.sh("rm $ROOT/units/busy")
             until(lambda: "failed" not in site[1].etcfs("rollout", "/app", status=None), ARRIVAL_SECONDS, "a retry")
             said = a.sh("cd $ROOT/units; etcfs rollout --wait /app; echo auto-restart >app.service.SubState; "
                         "echo exit-code >app.service.Result; etcfs rollout --wait /app", 1)
@@ -129,7 +130,8 @@ def a_starting_service_is_awaited_and_then_reloaded(site):
         a.sh("etcfs service add app")
         with _watching(site, a):
             a.sh("cd $ROOT/units; rm calls; echo activating >app.service.ActiveState; echo other >/etc/app/conf; "
-                 "! etcfs rollout --wait --timeout 2s /app; test ! -e calls; "
+                 "etcfs rollout --wait --timeout 2s /app", 1)
+            a.sh("cd $ROOT/units; test ! -e calls; "
                  "echo active >new; mv new app.service.ActiveState; etcfs rollout --wait /app")
             expect(load(a.root / "units/calls") == "reload\n", "it is reloaded once")
 
