@@ -3,7 +3,8 @@ ACLOCAL_AMFLAGS = -I m4
 AM_MAKEFLAGS = --no-print-directory
 AM_CPPFLAGS = $(PROTOBUF_C_CFLAGS) -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 -I$(top_srcdir) -I$(builddir) \
 	$(HARDEN_CPPFLAGS) -DETCFS_VERSION=\"$(PACKAGE_VERSION)\"
-AM_CFLAGS = -std=gnu17 -g -pthread $(WARN_FLAGS) $(SANITIZE_FLAGS) $(HARDEN_CFLAGS)
+# gnu2x is C23 under the name that Debian 12's compilers know too.
+AM_CFLAGS = -std=gnu2x -g -pthread $(WARN_FLAGS) $(SANITIZE_FLAGS) $(HARDEN_CFLAGS)
 AM_LDFLAGS = -pthread $(SANITIZE_FLAGS) $(HARDEN_LDFLAGS)
 
 noinst_LIBRARIES =

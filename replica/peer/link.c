@@ -199,7 +199,7 @@ static void link_operation_ended(struct link *link, bool report)
 		stream_give(&link->turn);
 	}
 	if (report) {
-		transport->options.unreachable(transport->options.argument, peer);
+		transport->options.lost(transport->options.argument, peer);
 		stream_give(&link->turn);
 	}
 }
@@ -610,7 +610,7 @@ enum err link_direct(struct link *link, const char *urls)
 	else
 		pthread_mutex_unlock(&link->mutex);
 	if (report)
-		link->transport->options.unreachable(link->transport->options.argument, link->peer);
+		link->transport->options.lost(link->transport->options.argument, link->peer);
 	return ERR_OK;
 }
 
@@ -645,7 +645,7 @@ void link_review(struct link *link, uint64_t now_ns)
 		log_warn("peer_silent", "name=%s peer=%016" PRIx64 " ms=%d", link->name, link->peer,
 		         TRANSPORT_SILENCE_MS);
 	if (report)
-		link->transport->options.unreachable(link->transport->options.argument, link->peer);
+		link->transport->options.lost(link->transport->options.argument, link->peer);
 }
 
 void link_renew(struct link *link, uint64_t now_ns)
@@ -659,7 +659,7 @@ void link_renew(struct link *link, uint64_t now_ns)
 	log_warn("peer_deaf",
 	         "name=%s peer=%016" PRIx64 " reason=\"it reports that it receives nothing from this node\"",
 	         link->name, link->peer);
-	link->transport->options.unreachable(link->transport->options.argument, link->peer);
+	link->transport->options.lost(link->transport->options.argument, link->peer);
 }
 
 void link_judge(struct link *link, const struct tls_context *context)
@@ -671,7 +671,7 @@ void link_judge(struct link *link, const struct tls_context *context)
 	if (!report)
 		return;
 	link_complain(link, &security_distrust);
-	link->transport->options.unreachable(link->transport->options.argument, link->peer);
+	link->transport->options.lost(link->transport->options.argument, link->peer);
 }
 
 const struct refusal *link_trouble(struct link *link)
@@ -703,7 +703,7 @@ void link_rest(struct link *link)
 	link->resting = true;
 	pthread_mutex_unlock(&link->mutex);
 	if (report)
-		link->transport->options.unreachable(link->transport->options.argument, link->peer);
+		link->transport->options.lost(link->transport->options.argument, link->peer);
 }
 
 bool link_is_resting(struct link *link)

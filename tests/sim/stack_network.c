@@ -231,7 +231,7 @@ static void network_on_unreachable(const struct event *event)
 	    machine_at(peer)->member == 0)
 		return;
 	world_enter(node);
-	transport->options.unreachable(transport->options.argument, machine_at(peer)->member);
+	transport->options.lost(transport->options.argument, machine_at(peer)->member);
 	world_leave();
 }
 

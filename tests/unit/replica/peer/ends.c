@@ -119,7 +119,7 @@ void end_open_as(struct end *end, uint64_t id, uint64_t cluster, uint64_t incarn
 	                                    .security = security_of(files, !end->only_tls),
 	                                    .received = end_received,
 	                                    .delivered = end_delivered,
-	                                    .unreachable = end_unreachable,
+	                                    .lost = end_unreachable,
 	                                    .directory = 1000 + id,
 	                                    .is_fresh = end_is_fresh,
 	                                    .judge = end_judge,
