@@ -69,6 +69,10 @@ jobs:
           go-version: stable # Debian's is too old to build a recent etcd
           cache: false
       - if: env.TIER == 'long'
+        uses: actions/setup-node@v6
+        with:
+          node-version: 26 # Debian's is too old for the npm packages
+      - if: env.TIER == 'long'
         uses: mamba-org/setup-micromamba@v3 # for the programs of Kubernetes
         with:
           init-shell: none

@@ -13,7 +13,7 @@ from promise import faults
 from promise.site import ROOT, Site, encoded, revision
 from test_promise import NEEDS
 
-VIPER = "github.com/spf13/viper@v1.15.0"  # Much newer releases need a newer Go than that of Debian 12.
+VIPER = "github.com/spf13/viper@v1.21.0"
 PROGRAM = BUILDDIR / "tests/mount/events/viper/viper_watch"
 BUILD_SECONDS, EVENT_SECONDS = 1200, 20
 

@@ -21,7 +21,7 @@ from lib.runner import run
 
 READY_SECONDS, QUIET_SECONDS, EVENT_SECONDS = 60, 0.7, 15
 PROGRAMS = Path(__file__).resolve().parent / "watchers"
-CHOKIDAR, TAR = "chokidar@3.6.0", "tar@6.2.1"
+CHOKIDAR, TAR = "chokidar@6.0.1", "tar@8.2.9"
 
 CHANGES = {
     "create a file": "echo x > new",
@@ -184,8 +184,8 @@ def the_tar_of_npm_distinguishes_files(cluster):
     for name in ("a", "b", "c"):
         save(folder / "from" / name, name)
         os.link(folder / "from" / name, folder / "from" / f"{name}-too")
-    sh("node -e 'const tar = require(\"tar\"); tar.c({ sync: true, file: \"all.tar\" }, [\"from\"]); "
-       "tar.x({ sync: true, file: \"all.tar\", cwd: \"to\" })'", cwd=folder, env={**os.environ, "NODE_PATH": modules})
+    sh("node -e 'const tar = require(\"tar\"); tar.createSync({ file: \"all.tar\" }, [\"from\"]); "
+       "tar.extractSync({ file: \"all.tar\", cwd: \"to\" })'", cwd=folder, env={**os.environ, "NODE_PATH": modules})
     contents = {name: load(folder / "to/from" / name) for name in sorted(os.listdir(folder / "to/from"))}
     expect(contents == {name: name[0] for name in ("a", "a-too", "b", "b-too", "c", "c-too")},
            f"each file must have its own content: {contents}")
