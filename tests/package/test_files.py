@@ -20,7 +20,8 @@ NOT_RELEASED = {".ci/on-other-host", ".ci/run", ".github/workflows/check.yml", "
 OF_DEBHELPER = {"autoconf", "automake", "gcc", "libc6-dev", "make"}
 # Debian packages that the rpm requires under another name. None: it needs no entry, or it is used only on Debian.
 RPM_NAMES = {"mount": "/usr/bin/umount", "dash": None, "init-system-helpers": None}
-MAKE = f"env -u MAKEFLAGS -u MFLAGS -u MAKELEVEL make -C {BUILDDIR} --no-print-directory"
+# The tests have a fixed PATH, in which the name of the build's compiler may lead to another one.
+MAKE = f'env -u MAKEFLAGS -u MFLAGS -u MAKELEVEL make -C {BUILDDIR} --no-print-directory ${{CC:+CC="$CC"}}'
 
 
 class Place(tempfile.TemporaryDirectory):
