@@ -154,7 +154,10 @@ def a_typo_is_reported_and_not_reloaded(way):
     service = Service(way)
     before = service.runs()
     service.save("a typo")
-    expect("a typo" in service.wait_state("check_failed") and service.runs() == before, "it shows the check's output")
+    service.wait_state("check_failed")
+    said = service.run("etcfs rollout --wait /NAME", 1)  # Without --wait, a slow answer would show as waiting.
+    expect("a typo" in said, f"it shows the check's output: {said}")
+    expect(service.runs() == before, f"it is not reloaded: {service.runs()}")
     expect(("typo" in service.run("cat DIR/conf")) != way.is_copy, "a program that reads the file at each use")
 
 
