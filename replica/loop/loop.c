@@ -151,18 +151,18 @@ static void loop_found(const struct loop *loop, struct entry *entry)
 /* Commit times never go back, and a machine may boot with a wrong clock that NTP corrects a moment later. The entries
  * that a node writes by itself when it starts change no key and need no time. They carry none, so that the wrong clock
  * leaves no trace unless somebody makes a change meanwhile. */
-static int64_t loop_entry_time(const struct loop *loop, const struct entry *entry)
+static int64_t loop_entry_time(const struct entry *entry, int64_t wall_ns)
 {
 	struct kv_origin origin;
 	if (entry->kind != RAFT_ENTRY_COMMAND || kv_command_origin(entry_payload(entry), &origin) != ERR_OK)
-		return entry->kind == RAFT_ENTRY_NOOP ? 0 : loop->wall_ns;
+		return entry->kind == RAFT_ENTRY_NOOP ? 0 : wall_ns;
 	bool needs_none = origin.kind == KV_COMMAND_SESSION || origin.kind == KV_COMMAND_MEMBER ||
 	                  origin.kind == KV_COMMAND_COMPACT || origin.kind == KV_COMMAND_LEASE_CHECKPOINT;
-	return needs_none ? 0 : loop->wall_ns;
+	return needs_none ? 0 : wall_ns;
 }
 
 static struct entry loop_appended(const struct loop *loop, const struct raft_update *update,
-                                  const struct loop_source *source, size_t number)
+                                  const struct loop_source *source, size_t number, int64_t wall_ns)
 {
 	struct entry entry = {.index = update->append_from + number};
 	if (update->append_kind != RAFT_ENTRY_COMMAND) {
@@ -171,7 +171,7 @@ static struct entry loop_appended(const struct loop *loop, const struct raft_upd
 		entry.blob = blob_new(update->append_payload);
 		if (entry.index == 1)
 			loop_found(loop, &entry);
-		entry.time_ns = loop_entry_time(loop, &entry);
+		entry.time_ns = loop_entry_time(&entry, wall_ns);
 		return entry;
 	}
 	check(update->append_count <= source->count);
@@ -184,7 +184,7 @@ static struct entry loop_appended(const struct loop *loop, const struct raft_upd
 	} else {
 		entry.term = update->append_term;
 		entry.blob = blob_ref(source->tries[at].command);
-		entry.time_ns = loop_entry_time(loop, &entry);
+		entry.time_ns = loop_entry_time(&entry, wall_ns);
 	}
 	return entry;
 }
@@ -201,8 +201,11 @@ static void loop_write(struct loop *loop, const struct raft_update *update, cons
 	job->truncate_from = update->truncate_from;
 	if (update->truncate_from != 0)
 		window_truncate(&loop->window, update->truncate_from);
+	/* This node's proposals keep arriving during a run, and the thread can be paused in it. With the time of
+	 * loop_now(), a change could therefore look older than its request. */
+	int64_t wall_ns = loop->world.wall_ns(loop->world.argument);
 	for (size_t i = 0; i < count; i++) {
-		struct entry entry = loop_appended(loop, update, source, i);
+		struct entry entry = loop_appended(loop, update, source, i, wall_ns);
 		window_append(&loop->window, entry);
 		job->entries[i] = entry;
 		blob_ref(entry.blob);
@@ -501,11 +504,10 @@ void loop_snapshot_installed(struct loop *loop, uint64_t index, uint64_t term, s
 
 /* ---- a run ---- */
 
-void loop_now(struct loop *loop, uint64_t steady_ns, int64_t wall_ns)
+void loop_now(struct loop *loop, uint64_t steady_ns)
 {
 	if (steady_ns > loop->now_ns)
 		loop->now_ns = steady_ns;
-	loop->wall_ns = wall_ns;
 }
 
 static void loop_tick(struct loop *loop)

@@ -74,6 +74,7 @@ struct loop_world {
 	enum err (*send)(void *argument, uint64_t to, struct bytes frame);
 	void (*write)(void *argument, struct write_job *job); /* taken; done in order; then call loop_written() */
 	void (*apply)(void *argument, struct apply_job *job); /* taken; done in order; then call loop_applied() */
+	int64_t (*wall_ns)(void *argument);                   /* The commit time of entries that are appended now. */
 	enum err (*read_log)(void *argument, uint64_t index, size_t count_max, size_t size_bytes_max,
 	                     struct arena *arena, struct raftlog_entry **ret_entries, size_t *ret_count);
 	/* Leader: make a snapshot for this peer, then call loop_snapshot_ready() or _failed(). */
@@ -117,7 +118,7 @@ void loop_free(struct loop *loop);
 
 /* Sets the time for the events that follow; it never goes back. Call it before each run of events, after they have
  * arrived. */
-void loop_now(struct loop *loop, uint64_t steady_ns, int64_t wall_ns);
+void loop_now(struct loop *loop, uint64_t steady_ns);
 
 void loop_message(struct loop *loop, const Peer__Envelope *envelope); /* the sender is checked */
 void loop_unreachable(struct loop *loop, uint64_t peer);

@@ -109,7 +109,6 @@ struct loop {
 	struct loop_world world;
 	uint64_t now_ns, wake_at_ms, pause_until_ns, review_at_ns;
 	uint64_t gathers_until_ns; /* see pending_gathers_until() */
-	int64_t wall_ns;
 	uint64_t nonce, next_read_id;
 	uint32_t voters_max;
 	struct random random; /* for the ids of new members */

@@ -25,6 +25,12 @@ static enum err world_send(void *argument, uint64_t to, struct bytes frame)
 	return ERR_OK;
 }
 
+static int64_t world_wall_ns(void *argument)
+{
+	const struct world *world = argument;
+	return world->wall_ns;
+}
+
 static void world_write(void *argument, struct write_job *job)
 {
 	struct world *world = argument;
@@ -138,6 +144,7 @@ void world_init_promised(struct world *world, size_t voters, uint32_t promised_m
 	                                         .send = world_send,
 	                                         .write = world_write,
 	                                         .apply = world_apply,
+	                                         .wall_ns = world_wall_ns,
 	                                         .snapshot_make = world_snapshot_make,
 	                                         .snapshot_fetch = world_snapshot_fetch,
 	                                         .config_changed = world_config_changed,
@@ -184,7 +191,7 @@ void world_forget(struct world *world)
 void world_run(struct world *world, uint64_t ms)
 {
 	world->now_ms += ms;
-	loop_now(world->loop, world->now_ms * CLOCK_NS_PER_MS, 1);
+	loop_now(world->loop, world->now_ms * CLOCK_NS_PER_MS);
 	loop_finish(world->loop);
 }
 
@@ -195,7 +202,7 @@ void world_hear(struct world *world, Peer__Raft raft)
 	envelope.to = SELF;
 	envelope.body_case = PEER__ENVELOPE__BODY_RAFT;
 	envelope.raft = &raft;
-	loop_now(world->loop, world->now_ms * CLOCK_NS_PER_MS, 1);
+	loop_now(world->loop, world->now_ms * CLOCK_NS_PER_MS);
 	loop_message(world->loop, &envelope);
 	loop_finish(world->loop);
 }
@@ -278,7 +285,7 @@ void world_acknowledge(struct world *world, uint64_t from)
 	envelope.to = SELF;
 	envelope.body_case = PEER__ENVELOPE__BODY_RAFT;
 	envelope.raft = &raft;
-	loop_now(world->loop, world->now_ms * CLOCK_NS_PER_MS, 1);
+	loop_now(world->loop, world->now_ms * CLOCK_NS_PER_MS);
 	loop_message(world->loop, &envelope);
 	loop_finish(world->loop);
 }

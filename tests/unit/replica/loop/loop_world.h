@@ -21,6 +21,7 @@ struct world {
 	struct holding *holding;
 	struct loop_published shown;
 	uint64_t now_ms;
+	int64_t wall_ns;
 	enum err send_err;
 	struct arena arena;
 	const Peer__Envelope *frames[FRAMES_MAX]; /* sent since the last world_forget() */

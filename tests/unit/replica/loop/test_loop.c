@@ -225,6 +225,23 @@ static void nobody_waits_longer_for_what_is_not_applied_any_more(void **state)
 	world_fini(&world);
 }
 
+/* The thread of the raft role may be paused after loop_now(), and a proposal may arrive meanwhile. */
+static void a_change_is_never_older_than_its_request(void **state)
+{
+	struct world world;
+	enum err outcome = ERR_OK;
+	struct kv_command command = {.kind = KV_COMMAND_LEASE_REVOKE};
+	world_init(&world, 1);
+	world_lead(&world, 1);
+	world.wall_ns = 1000;
+	loop_now(world.loop, world.now_ms * CLOCK_NS_PER_MS);
+	world.wall_ns = 2000;
+	assert_int_equal(pending_add(world.pending, &command, UINT64_MAX, note_outcome, &outcome), ERR_OK);
+	loop_finish(world.loop);
+	assert_int_equal(world_last_write(&world)->entries[0].time_ns, 2000);
+	world_fini(&world);
+}
+
 static void world_hear_snapshot(struct world *world, uint64_t index)
 {
 	Peer__Raft snapshot = raft_of(RAFT_SNAPSHOT, 1);
@@ -347,6 +364,7 @@ int main(void)
 	    cmocka_unit_test(a_failure_of_a_superseded_fetch_is_passed_over),
 	    cmocka_unit_test(callers_wait_for_a_leader_that_is_behind_with_applying),
 	    cmocka_unit_test(nobody_waits_longer_for_what_is_not_applied_any_more),
+	    cmocka_unit_test(a_change_is_never_older_than_its_request),
 	    cmocka_unit_test(nothing_is_applied_while_a_snapshot_is_on_its_way),
 	    cmocka_unit_test(a_stalled_disk_ends_leading),
 	    cmocka_unit_test(entries_of_no_kind_are_not_stepped),

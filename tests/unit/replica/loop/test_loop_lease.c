@@ -172,7 +172,7 @@ static void world_hear_ask(struct world *world, uint64_t number, int64_t id)
 	envelope.body_case = PEER__ENVELOPE__BODY_LEASE_ASK;
 	envelope.lease_ask = &ask;
 	world_forget(world);
-	loop_now(world->loop, world->now_ms * CLOCK_NS_PER_MS, 1);
+	loop_now(world->loop, world->now_ms * CLOCK_NS_PER_MS);
 	loop_message(world->loop, &envelope);
 	loop_finish(world->loop);
 }

@@ -34,7 +34,7 @@ static void hear(uint64_t from, Peer__Envelope envelope)
 	envelope.base = (ProtobufCMessage)PROTO_BASE(peer__envelope);
 	envelope.from = from;
 	envelope.to = SELF;
-	loop_now(world.loop, world.now_ms * CLOCK_NS_PER_MS, 1);
+	loop_now(world.loop, world.now_ms * CLOCK_NS_PER_MS);
 	loop_message(world.loop, &envelope);
 	loop_finish(world.loop);
 }
