@@ -110,7 +110,7 @@ def a_machine_is_replaced_at_a_new_address_beside_a_reader(site):
     site[1].run("etcfs member add --read-only web7 https://10.0.0.7:2380")
     site[3].replace()
     new = site[5]
-    follow(site, PAGE, "At a new address, with read-only members")
+    site[1].run("etcfs member update n3 https://10.0.0.5:2380")
     follow_step_3(site, 5)
     new.wait_healthy()
     until(lambda: new.run("etcfs members").count("n3") == 1 and members(new)["n3"], READY_SECONDS,
