@@ -58,7 +58,8 @@ def every_member_erases_its_log_and_its_store(cluster):
     for node in cluster:
         expect(not holders(node, secrets), f"{holders(node, secrets)} have a secret")
         expect(f"of {node.name}," not in copies and not node.logged("snapshot_installed"), copies)
-    for place in (".kept", "/var/lib/etcfs-sync", "backups", "git exports", "observers", "local copies"):
+    for place in (".kept", "/var/lib/etcfs-sync", "backups", "git exports", "observers", "local copies",
+                  "/tmp/etcfs-*", "journal"):
         expect(place in copies, f"{place} is named in {copies}")
     until(lambda: not holders(observer, secrets), 30, "the observer has erased the secrets")
     cluster[3].kill()
