@@ -23,6 +23,7 @@ enum {
 	REVERT_NAME_BYTES = 512,     /* in the state file */
 	REVERT_FILE_BYTES = 8 << 10, /* beyond its content: the rest of a block, and a directory in SYNCED_KEPT */
 	REVERT_LOGGED_BYTES = 1000,
+	REVERT_REPEATS = 2, /* of a swap, if files are saved in the middle of it */
 	/* Each replaced state file becomes a spare again, but only with the blocks that its content needed. When the
 	 * state grows, it needs a spare that has not been used yet, so there are several. */
 	REVERT_STATE_SPARES = 8,
@@ -252,6 +253,18 @@ static bool revert_is_swapped(const struct round *round, const struct name *name
 	       (round->state.verification.swap == SWAP_TO_OLD ? name_is_tested(name) : name->saved.tested.is_edit);
 }
 
+/* An incoming change was edited here during its test, and the author has undone that edit since the listing. So the
+ * file is the failed change again, and there is no edit left to save or to put back. */
+static void revert_follow_undo(struct round *round, struct name *name)
+{
+	if (round->state.verification.swap != SWAP_TO_OLD || !name->saved.tested.is_incoming ||
+	    !name->saved.tested.is_edit || version_equal(&name->base, &name->saved.tested.old) ||
+	    !files_is_on_disk(&round->source, name, &name->base))
+		return;
+	name->saved.tested.new = name->base;
+	name->saved.tested.is_edit = false;
+}
+
 /* In `swap`, the version to install takes the place of the cluster's. */
 static enum err revert_stage(struct round *round, struct install *swap, const struct name *name,
                              struct problem *problem)
@@ -309,6 +322,7 @@ static enum err revert_exchange(struct round *round, struct install *swap, struc
 	state->spares = round->state.spares;
 	TRY(install_begin(swap, problem));
 	FOR_EACH_NAME(name, &round->state.names) {
+		revert_follow_undo(round, name);
 		enum err err = revert_is_swapped(round, name) ? revert_stage(round, swap, name, problem) : ERR_OK;
 		if (err != ERR_OK) {
 			install_clear(swap); /* a revocation may need the space */
@@ -319,6 +333,26 @@ static enum err revert_exchange(struct round *round, struct install *swap, struc
 	TRY(install_end_staging(swap, problem));
 	TRY(state_save(swap->synced, state, problem));
 	return revert_install(swap, problem);
+}
+
+static bool revert_was_overtaken(const struct name *step)
+{
+	return step->decision.step == STEP_WAIT && !name_is_directory(step);
+}
+
+/* The installation leaves a file alone if a program saves it after the staging. But that save may not have changed what
+ * is being tested, as when an agent rewrites the machine's own lines in /etc/hosts. Nothing else would take the failed
+ * change out, so the files are staged again. */
+static enum err revert_exchange_all(struct round *round, struct install *swap, struct state *state,
+                                    struct problem *problem)
+{
+	TRY(revert_exchange(round, swap, state, problem));
+	for (unsigned left = REVERT_REPEATS; left > 0 && names_have(swap->names, revert_was_overtaken); left--) {
+		TRY(revert_forget(swap, problem));
+		names_fini(swap->names);
+		TRY(revert_exchange(round, swap, state, problem));
+	}
+	return ERR_OK;
 }
 
 /* "" if the author is unknown. */
@@ -410,7 +444,7 @@ enum err revert_swap(struct round *round, struct problem *ret_problem)
 	swap.synced = &synced;
 	swap.names = &state.names;
 	access_classify(round->synced, &round->state.names);
-	enum err err = revert_exchange(round, &swap, &state, ret_problem);
+	enum err err = revert_exchange_all(round, &swap, &state, ret_problem);
 	names_fini(&state.names);
 	TRY(err);
 	for (size_t at = 0; at < round->state.names.count; at++)

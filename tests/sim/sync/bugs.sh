@@ -8,4 +8,6 @@ tests/sim/sync/sim --seed 500035 # a failed pull is completed later
 tests/sim/sync/sim --seed 501074 # a push during a test gets no answer
 tests/sim/sync/sim --seed 701402 # a paused machine has another mode for a file that loses a rule
 tests/sim/sync/sim --seed 8401185 # the disk is read-only for a moment, so the installation ends after its test
+tests/sim/sync/sim --seed 18987 # an agent rewrites /etc/hosts in the middle of a revert
+tests/sim/sync/sim --seed 19112 # an edit of a failing change is undone in the middle of its revert
 exec tests/sim/sync/sim --bugs
