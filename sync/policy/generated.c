@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "base/clock.h"
+#include "sync/policy/outcome.h"
 
 /* `rewrites` counts the reloads in a row that have changed the file. A daemon may write it only after the reload
  * command has returned. But quick edits look the same, so it takes several such changes to raise a suspicion. */
@@ -104,9 +105,19 @@ static void generated_note_unchanged(struct names *names, const struct reload_ru
 	}
 }
 
+/* A round without the cluster keeps the holds of the last one, and held files are neither tested nor reverted. But the
+ * reload of the experiment is still due, and would put them into effect. So that hold lasts for one round only. */
+static void generated_release(struct names *names)
+{
+	FOR_EACH_NAME(name, names)
+		if (generated_is_suspect(name) && name->decision.cause.code == CAUSE_RELOAD_POSTPONED)
+			outcome_stop(name, NO_CAUSE);
+}
+
 void generated_note(struct names *names, const struct reload_run *last, int64_t now_ns)
 {
 	const struct highest highest = generated_find_highest(names);
+	generated_release(names);
 	FOR_EACH_NAME(name, names) {
 		if (!generated_may_judge(name) || !name->facts.has_changed[SIDE_LOCAL])
 			continue;
@@ -135,15 +146,34 @@ bool generated_is_quiet(const struct names *names, int64_t now_ns)
 	return true;
 }
 
+static bool generated_is_waiting(const struct name *name)
+{
+	return name->decision.cause.code == CAUSE_MAYBE_GENERATED;
+}
+
+static bool generated_is_new_and_waiting(const struct name *name)
+{
+	return generated_is_waiting(name) && generated_is_new_suspect(name);
+}
+
+/* New files wait for the latest one, even if that one is held or is never synced. So it needs the experiment too. */
 bool generated_needs_reload(const struct names *names, int64_t now_ns)
 {
-	bool waits = false;
+	bool waits = false, has_new = names_have(names, generated_is_new_and_waiting);
 	FOR_EACH_NAME(name, names) {
-		if (name->decision.cause.code != CAUSE_MAYBE_GENERATED || name->saved.is_reloaded)
+		bool is_awaited = generated_is_waiting(name) || (has_new && generated_is_new_suspect(name));
+		if (!is_awaited || name->saved.is_reloaded)
 			continue;
 		if (name->saved.rewrites == GENERATED_SUSPECT)
 			return true;
 		waits = true;
 	}
 	return waits && generated_is_quiet(names, now_ns);
+}
+
+void generated_hold(struct names *names, struct cause cause)
+{
+	FOR_EACH_NAME(name, names)
+		if (generated_is_waiting(name) && !name->saved.is_reloaded)
+			outcome_stop(name, cause);
 }

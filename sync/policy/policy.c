@@ -66,9 +66,9 @@ static const struct rule {
 
     /* 3. May the step be made now? */
     {.guard = guard_pause},
-    {.guard = guard_generated},
     {.guard = guard_packages},
     {.guard = guard_known_failure},
+    {.guard = guard_generated},
     {.guard = guard_except_list},
     {.guard = guard_template},
     {.guard = guard_access_name},

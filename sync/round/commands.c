@@ -393,6 +393,12 @@ void commands_reload(struct round *round)
 			round->waits = cause_of(CAUSE_RELOAD_PAUSED);
 		return;
 	}
-	if (!commands_find_busy(round) && commands_may_reload(round))
+	if (commands_find_busy(round))
+		return;
+	/* A file that waits for this reload would wait forever if it is the one that fails the check. So it is held
+	 * until the check passes, like any other edit. */
+	if (commands_may_reload(round))
 		commands_run_reload(round);
+	else
+		generated_hold(&state->names, state->trouble);
 }

@@ -10,4 +10,7 @@ tests/sim/sync/sim --seed 701402 # a paused machine has another mode for a file 
 tests/sim/sync/sim --seed 8401185 # the disk is read-only for a moment, so the installation ends after its test
 tests/sim/sync/sim --seed 18987 # an agent rewrites /etc/hosts in the middle of a revert
 tests/sim/sync/sim --seed 19112 # an edit of a failing change is undone in the middle of its revert
+tests/sim/sync/sim --seed 24033 # a file with a typo is saved during a check
+tests/sim/sync/sim --seed 13857 # the same in a new directory, where only the offered pull helps
+tests/sim/sync/sim --seed 17351 # a new file and a private key appear around a reload
 exec tests/sim/sync/sim --bugs

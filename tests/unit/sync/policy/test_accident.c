@@ -236,6 +236,49 @@ static void a_series_of_new_files_is_held(void **state)
 	}
 }
 
+static struct name *create_during(struct names *names, const char *text, const struct reload_run *run)
+{
+	struct name *name = names_get(names, text);
+	name->facts.ctime_ns = run->began_ns;
+	save(name, SIDE_LOCAL, 1);
+	generated_note(names, run, run->ended_ns);
+	name->facts.has_changed[SIDE_LOCAL] = false;
+	return name;
+}
+
+static void a_new_file_does_not_wait_forever_for_one_that_is_never_published(void **state)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct names names = {.arena = &arena};
+	const struct reload_run run = {.began_ns = 10 * SECOND, .ended_ns = 11 * SECOND};
+	struct name *edit = create_during(&names, "/edit", &run);
+	edit->saved.is_reloaded = true;
+	struct name *key = create_during(&names, "/key", &run);
+	assert_false(generated_needs_reload(&names, 20 * SECOND));
+	outcome_stop(edit, cause_of(CAUSE_MAYBE_GENERATED));
+	assert_true(generated_needs_reload(&names, 20 * SECOND));
+	key->saved.is_reloaded = true;
+	assert_false(generated_needs_reload(&names, 20 * SECOND));
+	generated_note(&names, &run, 20 * SECOND);
+	assert_false(generated_is_suspect(edit));
+	names_fini(&names);
+}
+
+static void a_postponed_experiment_holds_its_file_for_one_round(void **state)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct names names = {.arena = &arena};
+	const struct reload_run run = {.began_ns = 10 * SECOND, .ended_ns = 11 * SECOND};
+	struct name *edit = create_during(&names, "/edit", &run);
+	outcome_stop(edit, cause_of(CAUSE_MAYBE_GENERATED));
+	generated_hold(&names, cause_with(&arena, CAUSE_RELOAD_POSTPONED, "reload", "the check failed"));
+	assert_true(name_is_held(edit));
+	generated_note(&names, &run, 20 * SECOND);
+	assert_false(name_is_held(edit));
+	assert_true(generated_is_suspect(edit));
+	names_fini(&names);
+}
+
 static void a_revocation_only_drops_lines(void **state)
 {
 	static const char *const revoking[] = {"", "anna\n", "bert", "# anna\n\n bert\r\n"};
@@ -258,6 +301,8 @@ int main(void)
 	    cmocka_unit_test(only_the_newest_versions_are_remembered),
 	    cmocka_unit_test(a_file_is_held_only_if_a_reload_after_a_pause_rewrites_it),
 	    cmocka_unit_test(a_series_of_new_files_is_held),
+	    cmocka_unit_test(a_new_file_does_not_wait_forever_for_one_that_is_never_published),
+	    cmocka_unit_test(a_postponed_experiment_holds_its_file_for_one_round),
 	    cmocka_unit_test(a_revocation_only_drops_lines),
 	};
 	return UNIT_RUN(tests);
