@@ -134,17 +134,26 @@ static void paste_private_key(struct machine *machine)
 	checker_see_edit(machine);
 }
 
+/* The new file keeps the owner. With another one, it could be an earlier version, which sync rightly holds. */
+static void anchor_recreate(struct machine *machine, mode_t mode, const char *content)
+{
+	const struct image old = anchor_of(machine)->now;
+	disk_remove(&machine->disk, view_path(world.setup.anchor));
+	struct inode *inode = disk_make(&machine->disk, view_path(world.setup.anchor), mode);
+	inode_change(inode)->uid = old.uid;
+	inode_change(inode)->gid = old.gid;
+	inode_append(inode, bytes_of_string(content));
+}
+
 static void replace_by_link(struct machine *machine)
 {
-	disk_remove(&machine->disk, world.setup.path);
-	inode_append(disk_make(&machine->disk, world.setup.path, S_IFLNK | ACCESSPERMS), BYTES_LITERAL("elsewhere"));
+	anchor_recreate(machine, S_IFLNK | ACCESSPERMS, "elsewhere");
 	checker_see_edit(machine);
 }
 
 static void write_back(struct machine *machine)
 {
-	disk_remove(&machine->disk, view_path(world.setup.anchor));
-	disk_write(&machine->disk, view_path(world.setup.anchor), saved_key.content, saved_key.mode & ALLPERMS);
+	anchor_recreate(machine, saved_key.mode, saved_key.content);
 	checker_see_edit(machine);
 }
 
