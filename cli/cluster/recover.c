@@ -242,6 +242,20 @@ static void recover_tell_setup(const Etcfs__Control__Member *member, bool has_re
 		               visible_string(urls.words[0], arena));
 }
 
+/* The CA is best kept off the nodes, so the commands may have to run on a machine that knows no member. */
+static void recover_tell_ca(const Etcfs__Control__Member *self, struct arena *arena)
+{
+	struct setting_list urls = setting_list(self->peer_urls, arena);
+	struct problem ignored;
+	struct url url;
+	if (urls.count == 0 || url_parse(urls.words[0], "", arena, &url, &ignored) != ERR_OK || !url.tls)
+		return;
+	terminal_print("Run 'etcfs setup' on the machine that has the CA. If that is another one, add\n"
+	               "'--join %s'. The old machines' certificates stay valid until you revoke them\n"
+	               "there; see 'etcfs cert revoke --help'.\n",
+	               url_format(&url, "https", arena));
+}
+
 static void recover_tell_result(const struct recovery *recovery)
 {
 	const Etcfs__Control__RecoverResult *result = &recovery->result;
@@ -258,6 +272,9 @@ static void recover_tell_result(const struct recovery *recovery)
 	for (size_t at = 0; at < recovery->before->n_members; at++)
 		if (!recovery->before->members[at]->self)
 			recover_tell_setup(recovery->before->members[at], has_readers, recovery->arena);
+	for (size_t at = 0; at < recovery->before->n_members; at++)
+		if (recovery->before->members[at]->self)
+			recover_tell_ca(recovery->before->members[at], recovery->arena);
 	printf("A second machine gets no vote by itself. To make a pair, run 'etcfs member promote NAME' once it "
 	       "has joined.\n");
 }

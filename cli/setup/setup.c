@@ -102,8 +102,8 @@ static enum err setup_run(struct setup *setup)
 		                   setup_machine_way_back(&setup->machine, setup->arena));
 	if (invocation->replace != NULL)
 		return problem_set(&setup->problem,
-		                   "--replace requires an existing cluster; run this command on the machine where the "
-		                   "cluster was set up, or pass --join with the URL of a member");
+		                   "--replace requires an existing cluster; run this command on a member that has the "
+		                   "CA, or pass --join with the peer URL of a member");
 	return setup_begin(setup);
 }
 

@@ -256,13 +256,15 @@ static void add_tell_replacement(const struct setup *setup, const struct setup_n
 	bool keeps_name = strcmp(name, setup->members[0].name) == 0;
 	if (!add_finds_old_certificate(setup, name, keeps_name))
 		return;
-	setup_print(
-	    setup,
-	    "\nThe old machine's certificate is still valid. To revoke it without affecting the new machine, run\n"
-	    "this %s:\n"
-	    "  etcfs cert revoke%s --publish%s %s\n",
-	    lost != NULL && !lost->reachable ? "now" : "after the new machine has joined",
-	    cert_option(setup->invocation, setup->arena), keeps_name ? " --former" : "", name);
+	setup_print(setup,
+	            "\nThe old machine's certificate is still valid, at least until the replacement is complete.\n"
+	            "To revoke it without affecting the new machine, run this %s:\n"
+	            "  etcfs cert revoke%s --publish%s %s\n",
+	            lost != NULL && !lost->reachable ? "now" : "after the new machine has joined",
+	            cert_option(setup->invocation, setup->arena), keeps_name ? " --former" : "", name);
+	if (setup->self == NULL && !setup_machine_is_set_up(&setup->machine))
+		setup_print(setup,
+		            "This machine is not a member, so the command will first explain how to connect to one.\n");
 }
 
 /* Other machines get files. */

@@ -39,8 +39,8 @@ static enum err begin_find_self(struct setup *setup)
 		    problem_set(&setup->problem, "--root requires --name to specify which node the image is for"));
 	return problem_set(&setup->problem,
 	                   "none of these addresses belongs to this machine (it has %s). To create a cluster, run this "
-	                   "command on one of the listed machines. To add a machine, run it on the machine where the "
-	                   "cluster was set up, or pass --join. If the address belongs to a VPN, start the VPN first. "
+	                   "command on one of the listed machines. To add a machine, run it on a member that has the "
+	                   "CA, or pass --join. If the address belongs to a VPN, start the VPN first. "
 	                   "If this machine is behind NAT, pass --name to specify which node it is",
 	                   interface_addresses(setup->arena));
 }

@@ -43,8 +43,9 @@ enum err setup_check_ca(struct setup *setup)
 {
 	if (!ca_has(setup, ISSUE_CA_KEY))
 		return problem_set(&setup->problem,
-		                   "no CA found in %s; run this command on the machine where the cluster was set up, "
-		                   "or pass the CA directory with --dir",
+		                   "no CA found in %s; pass the CA directory with --dir, or run this command on the "
+		                   "machine that has the CA. If that machine is not a member, add --join with the peer "
+		                   "URL of one",
 		                   setup->ca_directory);
 	return ERR_OK;
 }

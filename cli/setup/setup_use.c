@@ -28,7 +28,7 @@ static enum err use_adapt_member(struct setup *setup, struct setup_node *node)
 		return problem_set(
 		    &setup->problem,
 		    "%s was created for the address %s, but this machine has %s. If the address was wrong, run 'etcfs "
-		    "setup --replace %s %s=ADDRESS' on the machine where the cluster was set up. If this machine is "
+		    "setup --replace %s %s=ADDRESS' on the machine that has the CA. If this machine is "
 		    "behind NAT and the others reach it at %s, run this command again with --name %s",
 		    setup->origin, url.host, interface_addresses(setup->arena), node->name, node->name, url.host,
 		    node->name);

@@ -209,7 +209,8 @@ def a_replacement_offers_to_revoke_only_the_old_certificate(site):
     setup = f"setup --root safe --dir lost --join {site[2].peer_url} --replace n8"
     expect("etcfs cert revoke --dir lost --publish n8\n" in site.etcfs(f"{setup} n7=127.0.0.17"), "under another name")
     expect("no former certificate" in site.cert("revoke --former n8", FAILED, "lost"), "n8 has only one")
-    expect("--publish --former n8\n" in site.etcfs(f"{setup} n8=127.0.0.18"), "under the same name")
+    said = site.etcfs(f"{setup} n8=127.0.0.18")
+    expect("--publish --former n8\n" in said and "is not a member" in said, f"under the same name: {said}")
     site.cert("revoke --former n8", ca="lost")
     expect([item["revoked"] for item in site.listed("n8", "lost")] == [False, True], "the new one stays valid")
     site.cert("revoke n8", ca="lost")
