@@ -67,7 +67,7 @@ static const struct rule {
     /* 3. May the step be made now? */
     {.guard = guard_pause},
     {.guard = guard_packages},
-    {.guard = guard_known_failure},
+    {.guard = guard_known_failure}, /* before the next one, whose wait would hide a failed check in the status */
     {.guard = guard_generated},
     {.guard = guard_except_list},
     {.guard = guard_template},
