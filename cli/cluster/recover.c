@@ -242,7 +242,8 @@ static void recover_tell_setup(const Etcfs__Control__Member *member, bool has_re
 		               visible_string(urls.words[0], arena));
 }
 
-/* The CA is best kept off the nodes, so the commands may have to run on a machine that knows no member. */
+/* The install guide moves the CA to a machine outside the cluster. `etcfs setup` has to run there, and that machine has
+ * no daemon to ask for the members, so the user needs this member's URL for --join. */
 static void recover_tell_ca(const Etcfs__Control__Member *self, struct arena *arena)
 {
 	struct setting_list urls = setting_list(self->peer_urls, arena);

@@ -105,8 +105,8 @@ static void generated_note_unchanged(struct names *names, const struct reload_ru
 	}
 }
 
-/* A round without the cluster keeps the holds of the last one, and held files are neither tested nor reverted. But the
- * reload of the experiment is still due, and would put them into effect. So that hold lasts for one round only. */
+/* Ends the holds of generated_hold(). A round that cannot reach the cluster would otherwise keep them, and sync neither
+ * tests nor reverts a held file, although the pending reload would put that file into effect. */
 static void generated_release(struct names *names)
 {
 	FOR_EACH_NAME(name, names)
@@ -156,7 +156,8 @@ static bool generated_is_new_and_waiting(const struct name *name)
 	return generated_is_waiting(name) && generated_is_new_suspect(name);
 }
 
-/* New files wait for the latest one, even if that one is held or is never synced. So it needs the experiment too. */
+/* A new file that appeared during a reload is published only once all newer files of that kind have also had their
+ * extra reload. A newer one may be held or never synced, like a private key, so we must request its reload here too. */
 bool generated_needs_reload(const struct names *names, int64_t now_ns)
 {
 	bool waits = false, has_new = names_have(names, generated_is_new_and_waiting);

@@ -31,5 +31,6 @@ bool generated_needs(const struct name *name, const struct reload_run *last, int
 bool generated_is_quiet(const struct names *names, int64_t now_ns);
 /* Whether the experiment needs a reload now. */
 bool generated_needs_reload(const struct names *names, int64_t now_ns);
-/* Holds the files that wait for the experiment, because its reload cannot run, until the next generated_note(). */
+/* Call it if the extra reload cannot run, for example because the check fails. It puts the files that wait for that
+ * reload on hold with this cause, so that the user sees why. The next generated_note() ends these holds. */
 void generated_hold(struct names *names, struct cause cause);

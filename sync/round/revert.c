@@ -23,7 +23,7 @@ enum {
 	REVERT_NAME_BYTES = 512,     /* in the state file */
 	REVERT_FILE_BYTES = 8 << 10, /* beyond its content: the rest of a block, and a directory in SYNCED_KEPT */
 	REVERT_LOGGED_BYTES = 1000,
-	REVERT_REPEATS = 2, /* of a swap, if files are saved in the middle of it */
+	REVERT_REPEATS = 2, /* How often a swap is repeated if a program saves a file in the middle of it. */
 	/* Each replaced state file becomes a spare again, but only with the blocks that its content needed. When the
 	 * state grows, it needs a spare that has not been used yet, so there are several. */
 	REVERT_STATE_SPARES = 8,
