@@ -16,6 +16,9 @@ SOFTWARE, MOUNTED, SECONDS = Page("docs/software.md"), Page("docs/mount-services
 LOGIN = "ssh -F none -i /root/anna -o BatchMode=yes -o StrictHostKeyChecking=no anna@127.0.0.1 echo logged in"
 RULES = "/usr/bin/sudo --list --other-user anna"
 
+IMPORT_NGINX = "etcfs import /etc/nginx --to /nginx"
+LINK_NGINX = """mv -T /etc/nginx /etc/nginx.local && ln -s /etc.d/nginx /etc/nginx
+etcfs service add nginx /etc.d/nginx --check 'nginx -t'"""
 MAKE_COPY = """echo 'copy-to = /var/lib/etcfs-copy' >> /etc/etcfsd.conf
 systemctl reload etcfsd"""
 SUDO_READS_COPY = """mkdir -p /etc.d/sudoers.d
@@ -87,11 +90,11 @@ def nginx_follows_the_files_of_another_machine(site):
 
 
 def nginx_follows_a_linked_directory_and_leaves_it(site):
-    paste(site[1], block(MOUNTED, "Linking a whole directory", "etcfs import"))
+    paste(site[1], IMPORT_NGINX)
     for text in ("by-the-link", "after-the-return"):
-        paste(site[2], block(MOUNTED, "Linking a whole directory", "mv"))
+        paste(site[2], LINK_NGINX)
         expect_served(site, text, "/etc.d/nginx/conf.d/test.conf")
-        paste(site[2], block(MOUNTED, "Linking a whole directory", "etcfs service remove"))
+        paste(site[2], block(MOUNTED, "Links into the mount", "etcfs service remove"))
         site[2].run("test ! -L /etc/nginx && diff -r /etc/nginx /etc.d/nginx && rm -r /etc/nginx.local")
 
 

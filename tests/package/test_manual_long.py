@@ -15,11 +15,14 @@ from manual import TOP, Page, all_pages, expect_all_run, follow, paste
 UPGRADE, SECURITY, CERTIFICATES, CLIENTS, PERMISSIONS, MONITORING, CONTROL, BACKUP = PAGES = [Page(name) for name in (
     "docs/upgrade.md", "docs/security.md", "docs/certificates.md", "docs/etcd.md", "docs/permissions.md",
     "docs/monitoring.md", "docs/internals/control-socket.md", "docs/internals/backup-format.md")]
-INSTALL, CLUSTER, HISTORY, INOTIFY, FILES, HEALTH, OBSERVERS, OBSERVERS_REFERENCE = MANUAL = [
-    Page(f"docs/{name}.md") for name in (
-        "install", "cluster", "history", "inotify", "files", "health", "observers", "observers-reference")]
+INSTALL, CLUSTER, HISTORY, HEALTH, OBSERVERS, OBSERVERS_REFERENCE = MANUAL = [
+    Page(f"docs/{name}.md") for name in ("install", "cluster", "history", "health", "observers", "observers-reference")]
 ARCHITECTURE = Page("docs/internals/architecture.md")
 SECRET, PATIENCE = "a secret", 1200
+ETCD_TLS = ("etcfsd --listen-client-urls http://127.0.0.1:2379,https://10.0.0.1:2379 --cert-file server.crt "
+            "--key-file server.key --trusted-ca-file ca.crt …",
+            "etcdctl --endpoints https://10.0.0.1:2379 --cacert ca.crt --cert alice.crt --key alice.key get /motd",
+            "curl --cacert ca.crt --cert alice.crt --key alice.key https://10.0.0.1:2379/health")
 
 
 def wait_for(machine, command, text):
@@ -96,7 +99,8 @@ def a_change_is_seen_and_undone(site):
     expect(paste_since(site, [read], old) == "worker_processes 4;\n", "the mount has the old file")
     by_revision = HISTORY.take("Which version a machine had", "cat")[0].text.replace("52", old)
     expect(site[1].run(by_revision.replace("nginx.conf", "workers.conf")) == "worker_processes 4;\n", "by revision too")
-    said = paste_since(site, HISTORY.take("Adding a message to a change"), old)
+    said = paste(site[1], "etcfs together -m 'Fewer workers at night' /etc.d/nginx sed -i s/8/2/ "
+                          "/etc.d/nginx/workers.conf && etcfs log -p --limit 1 /nginx")
     expect("| Fewer workers at night" in said and "+worker_processes 2;" in said, "the log has message and difference")
     site[1].answer("etcfs undo /nginx", ["y"], "[y/N] ")
     expect(content() == "worker_processes 8;\n", "the newest edit is undone")
@@ -111,12 +115,11 @@ def a_change_is_seen_and_undone(site):
 
 
 def a_watcher_sees_the_save_of_another_machine(site):
-    watch, save = INOTIFY.take("remote changes")
-    site[watch.machine].start(f"{watch.text}\nwait")
-    wait_for(site[watch.machine], "cat /proc/$(pgrep -x inotifywait)/fdinfo/*", "inotify wd")
-    paste(site[save.machine], save.text)
+    site[2].start("inotifywait -q -m -e create,modify,close_write /etc.d/nginx")
+    wait_for(site[2], "cat /proc/$(pgrep -x inotifywait)/fdinfo/*", "inotify wd")
+    paste(site[1], "echo 'gzip off;' > /etc.d/nginx/site.conf")
     events = "".join(f"/etc.d/nginx/ {event} site.conf\n" for event in ("CREATE", "MODIFY", "CLOSE_WRITE,CLOSE"))
-    wait_for(site[watch.machine], "cat /var/log/started.log", events)
+    wait_for(site[2], "cat /var/log/started.log", events)
 
 
 def etcd_clients_share_the_files(site):
@@ -211,12 +214,12 @@ def a_node_restarts_in_place(site):
 
 
 @contextlib.contextmanager
-def by_hand(machine, item, preparations=()):
+def by_hand(machine, command, preparations=()):
     """The daemon with these options and, in the place of the dots, those of the service."""
     machine.run("systemctl stop etcfsd")
     for step in preparations:
-        paste(machine, step.text)
-    process = machine.start(item.text.replace("…", "--config-file /etc/etcfsd.conf"))
+        paste(machine, step)
+    process = machine.start(command.replace("…", "--config-file /etc/etcfsd.conf"))
     machine.wait_healthy()
     yield
     machine.run("pkill -TERM -x etcfsd")
@@ -225,9 +228,7 @@ def by_hand(machine, item, preparations=()):
 
 
 def a_node_keeps_a_copy(site):
-    options, *rest = FILES.take("The local copy")
-    expect(not rest, "the page has one command there")
-    with by_hand(site[1], options):
+    with by_hand(site[1], "etcfsd --copy-to /var/lib/etcfs-copy …"):
         wait_for(site[1], "cat /var/lib/etcfs-copy/files/motd", "good")
 
 
@@ -240,7 +241,7 @@ def a_site_makes_its_own_certificates(site):
     follow(site, CERTIFICATES, "Revoking a certificate", "etcfs cert revoke bob", machine=8)
     said = site[8].run("cd certificates && openssl verify -crl_check -CAfile ca.crt -CRLfile crl.pem */user.crt", 2)
     expect("alice/user.crt: OK" in said and "certificate revoked" in said, said)
-    with by_hand(site[1], options):
+    with by_hand(site[1], options.text):
         site[1].run("etcfs cert user alice && cp /etc/etcfs-ca/alice/ca.crt . &&"
                     "cp /etc/etcfs-ca/alice/user.crt alice.crt && cp /etc/etcfs-ca/alice/user.key alice.key")
         site[1].run("curl --cacert ca.crt --cert alice.crt --key alice.key https://10.0.0.1:2379/health")
@@ -248,12 +249,11 @@ def a_site_makes_its_own_certificates(site):
 
 
 def clients_have_several_ways_in(site):
-    for page, section in ((CLIENTS, "The client port"), (CERTIFICATES, "TLS for clients")):
-        *preparations, options, etcdctl, curl = page.take(section)
+    for *preparations, options, etcdctl, curl in ([item.text for item in CLIENTS.take("The client port")], ETCD_TLS):
         with by_hand(site[1], options, preparations):
             # /health fails until the node has published its new client URLs.
             wait_for(site[1], "curl -s http://127.0.0.1:2379/health", '"health":"true"')
-            said = "".join(paste(site[1], item.text) for item in (etcdctl, curl))
+            said = "".join(paste(site[1], command) for command in (etcdctl, curl))
         expect("/motd\ngood" in said and '"health":"true"' in said, said)
     follow(site, MONITORING, "The metrics port", last="systemctl reload")
     probe, = MONITORING.take("The metrics port", "curl")

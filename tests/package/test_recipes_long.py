@@ -13,7 +13,7 @@ from containers import TOOLS, need_control_groups
 from lib.harness import expect
 from lib.runner import Group, after, run_groups
 from manual import Page, confirmed, expect_all_run, paste
-from recipes import wait_for
+from recipes import SOFTWARE, wait_for
 from test_packages_long import PATIENCE, SUITES, two_commands_make_three_machines_a_cluster
 from test_recipes_cluster_long import SECTIONS as CLUSTER_SECTIONS
 from test_sync_long import Machines, install_spare, server, wait_served
@@ -50,10 +50,10 @@ def pair(site):
     return site[1], site[2]
 
 
-def add_on_both(site, item):
+def add_on_both(site, item, options=""):
     """The second machine has the same files as the first, or agrees to replace its own."""
-    paste(site[1], item.text)
-    paste(site[2], confirmed(item.text))
+    paste(site[1], item.text + options)
+    paste(site[2], confirmed(item.text + options))
 
 
 def roll_out(site, command, path):
@@ -77,7 +77,7 @@ def three_machines_are_a_cluster(site):
 @after(the_tutorial_works_as_written)
 def nginx_keeps_its_local_settings(site):
     site[1].run("echo 'gzip_static on;' >/etc/nginx/conf.d/local.conf && touch /etc/nginx/modules-enabled/own.conf")
-    add_on_both(site, *PAGE.take("nginx"))
+    add_on_both(site, *SOFTWARE.take("A checked copy"), " --except 'conf.d/local*' --except /modules-enabled")
     roll_out(site, f"{server('shared')} >/etc/nginx/conf.d/test.conf", "/etc/nginx")
     wait_served(pair(site), "shared")
     site[2].run("test ! -e /etc/nginx/conf.d/local.conf && test ! -e /etc/nginx/modules-enabled/own.conf")
@@ -157,7 +157,9 @@ def etckeeper_commits_synced_changes_but_no_keys(site):
 
 @after(three_machines_are_a_cluster)
 def the_files_of_cloud_init_stay_local(site):
-    setting, add = PAGE.take("cloud-init")
+    setting, = PAGE.take("cloud-init")
+    add = ("etcfs sync add --yes /etc/hosts\netcfs sync add --yes /etc/sudoers.d --except '90-cloud-init*'\n"
+           "etcfs sync add --yes --users --groups sudo --except debian")
     rule = "/etc/sudoers.d/90-cloud-init-users"
     for machine in pair(site):
         machine.run("mkdir -p /etc/cloud/cloud.cfg.d && "
@@ -166,7 +168,7 @@ def the_files_of_cloud_init_stay_local(site):
                     f"echo 'debian ALL=(ALL) NOPASSWD:ALL # {machine.name}' >{rule} && chmod 440 {rule}")
         expect("cloud-init" in machine.run("etcfs sync add --dry-run /etc/hosts", None), "the recipe is needed")
         paste(machine, setting.text)
-        expect("cloud-init rewrites" not in (said := paste(machine, add.text)), said)
+        expect("cloud-init rewrites" not in (said := paste(machine, add)), said)
     roll_out(site, "useradd --groups sudo anna", "--users")
     expect("(sudo)" in site[2].run("id anna"), "other users are synced")
     expect(site[2].run(f"getent passwd debian; cat {rule}").count("n2") == 2, "n2 keeps its own user and rule")

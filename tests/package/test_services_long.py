@@ -12,7 +12,7 @@ from containers import SPARES, TOOLS, need_control_groups
 from lib.harness import expect
 from lib.runner import Group, after, run_groups
 from manual import confirmed, paste
-from recipes import MOUNTED, SOFTWARE, block, wait_for
+from recipes import IMPORT_NGINX, LINK_NGINX, MOUNTED, SOFTWARE, block, wait_for
 from test_packages_long import PATIENCE, Packages, two_commands_make_three_machines_a_cluster, wait_healthy
 
 
@@ -195,8 +195,8 @@ def a_purge_changes_nothing_on_another_machine(site):
     expect((site[1].run("cat /etc.d/.etcfs/revision"), runs(site[1])) == before, "n1 is not affected")
 
 
-def for_directory(service, begin):
-    text = block(MOUNTED, "Linking a whole directory", begin).replace(NGINX.options, "OPTIONS")
+def for_directory(service, commands):
+    text = commands.replace(NGINX.options, "OPTIONS")
     directory = service.linked.split("/")[0]
     text = text.replace("/nginx", f"/{directory}").replace(" nginx", f" {service.unit}")
     return text.replace("OPTIONS", service.options)
@@ -209,13 +209,13 @@ def whole_directories_are_linked_even_after_sync(site):
     site[1].run("install -m 640 -g www-data /etc/hostname /etc/nginx/htpasswd && etcfs sync add --yes /etc/nginx && "
                 "etcfs sync wait && etcfs sync remove /etc/nginx")
     for service in LINKED:
-        paste(site[1], for_directory(service, "etcfs import"))
+        paste(site[1], for_directory(service, IMPORT_NGINX))
         for machine in (site[1], site[2]):
-            paste(machine, for_directory(service, "mv"))
+            paste(machine, for_directory(service, LINK_NGINX))
     site[2].run("runuser -u www-data cat /etc/nginx/htpasswd")
     go_through_daily_use(site, [(service, f"/etc.d/{service.linked}") for service in LINKED])
     for service in LINKED:
-        paste(site[2], for_directory(service, "etcfs service remove"))
+        paste(site[2], for_directory(service, block(MOUNTED, "Links into the mount", "etcfs service remove")))
         site[2].run(f"systemctl restart {service.unit} && dpkg --force-depends --purge {service.package}")
         site[1].run(f"test -s /etc/{service.linked}")
 

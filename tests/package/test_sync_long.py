@@ -16,7 +16,7 @@ from containers import SPARES, TOOLS, need_control_groups
 from lib.harness import expect, scaled, until
 from lib.runner import Group, after, run_groups
 from manual import Page, confirmed, expect_all_run, follow, paste
-from recipes import MOUNTED, SECONDS, SOFTWARE, block, wait_for
+from recipes import IMPORT_NGINX, LINK_NGINX, SECONDS, SOFTWARE, block, wait_for
 from test_packages_long import (PATIENCE, SUITES, Packages, files, repack, two_commands_make_three_machines_a_cluster,
                                 wait_healthy)
 
@@ -156,12 +156,12 @@ def the_first_machine_sends_and_the_others_ask(site):
     said = site[2].answer(ADD_NGINX, ["y"], "] ")
     expect("return 200 first" in said and "return 200 second" in said, f"it shows the difference:\n{said}")
     site[2].run("grep -r 'return 200 second' /etc/etcfs-sync/.kept")
-    add, change = PAGE.take("Adding a path")
+    add, = PAGE.take("Adding a path")
     for machine in site.machines:
         paste(machine, add.text)
     site[3].answer(ADD_NGINX, ["y"], "] ")
     wait_served(site.machines, "first")
-    paste(site[3], change.text)
+    paste(site[3], "echo '10.0.0.9 db' >> /etc/hosts")
     for machine in site.machines:
         wait_for(machine, "getent hosts db", "10.0.0.9")
         machine.run("systemctl is-enabled etcfs-sync && systemctl is-active etcfs-sync")
@@ -279,7 +279,8 @@ def a_key_and_a_rule_count_on_all(site):
         paste(machine, confirmed(add.text))
     site[2].run(f"useradd anna && echo anna:{PASSWORD} | chpasswd")
     site[1].run("ssh-keygen -q -t ed25519 -N '' -f /anna")
-    paste(site[1], admit.text)
+    site[1].run("echo 'anna ALL=(ALL) ALL' >/root/typed")
+    paste(site[1], f"export EDITOR='cp /root/typed'\n{admit.text}")
     for machine in site.machines:
         wait_for(machine, "getent shadow anna", site[2].run("getent shadow anna"))
         wait_for(machine, "cat /etc/ssh/keys/anna", "ssh-ed25519")
@@ -424,13 +425,13 @@ def an_upgrade_of_etcfs_restarts_the_unit(site):
 
 
 def a_link_to_the_mount_is_replaced(site):
-    """The cluster has its files from the recipe of docs/mount-services.md, and none from a synced path."""
+    """The cluster has its files from an import, and none from a synced path."""
     for machine in site.machines:
         machine.run("etcfs sync remove /etc/nginx && nginx -t && test -f /etc.d/nginx/nginx.conf")
     site[1].run("rm -r /etc.d/nginx")
-    paste(site[1], block(MOUNTED, "Linking a whole directory", "etcfs import"))
+    paste(site[1], IMPORT_NGINX)
     for machine in site.machines:
-        paste(machine, block(MOUNTED, "Linking a whole directory", "mv"))
+        paste(machine, LINK_NGINX)
     expect_shared(site, site[2])
     for machine in site.machines:
         expect("remove the link and try again" in machine.run(ADD_NGINX, 1), "the command names the remedy")
