@@ -14,4 +14,5 @@ tests/sim/sync/sim --seed 24033 # a file with a typo is saved during a check
 tests/sim/sync/sim --seed 13857 # the same in a new directory, where only the offered pull helps
 tests/sim/sync/sim --seed 17351 # a new file and a private key appear around a reload
 tests/sim/sync/sim --seed 10130 # the status must name a failed check, not the wait for a reload
+tests/sim/sync/sim --seed 31389 # a sudoers file is deleted, another one loses a rule, and sync crashes
 exec tests/sim/sync/sim --bugs
