@@ -23,6 +23,8 @@ static bool trial_has(const struct trial *trial, const struct name *name)
 	for (size_t at = 0; at < trial->left_out_count; at++)
 		if (trial->left_out[at] == name)
 			return false;
+	if (trial->part == TRIAL_CHOSEN)
+		return name->decision.is_chosen;
 	return trial->part == TRIAL_ALL ||
 	       (name_controls_access(name) && name->saved.pending_ms == trial->change->saved.pending_ms &&
 	        (trial->part == TRIAL_ACCESS || name->decision.is_revocation));
@@ -216,6 +218,30 @@ static enum err trial_narrow(const struct policy *policy, const struct checker *
 	return ERR_OK;
 }
 
+/* ---- pulls ---- */
+
+static bool trial_is_pulled(const struct name *name)
+{
+	return name_is_to_apply(name) && name->decision.is_chosen;
+}
+
+/* The round of a pull also retries the cluster's other changes. One that fails the check must not block the files that
+ * the user has asked for, so the trial is narrowed to these if they pass alone. */
+static enum err trial_narrow_to_pull(const struct policy *policy, const struct checker *checker,
+                                     const struct shell_result *of_all, struct trial *trial, struct problem *problem)
+{
+	size_t count = trial->step == STEP_APPLY ? names_count(policy->names, trial_is_pulled) : 0;
+	struct shell_result alone;
+	trial->part = TRIAL_NONE;
+	if (count == 0 || count == names_count(policy->names, name_is_to_apply) || of_all->timed_out)
+		return ERR_OK;
+	trial->part = TRIAL_CHOSEN;
+	TRY(checker->run(checker->argument, trial, &alone, problem));
+	if (alone.failure != NULL)
+		trial->part = TRIAL_NONE;
+	return ERR_OK;
+}
+
 /* ---- parts of an access file ---- */
 
 struct search {
@@ -346,7 +372,8 @@ static enum err trial_excuses_return(const struct policy *policy, const struct c
 
 /*
  * Runs the path's checks for the steps of one direction. If they fail, all of those steps are held, except for changes
- * of access files that pass on their own. Each later round runs the checks again.
+ * of access files that pass on their own, or a pull that does if no access file is changing. Each later round runs the
+ * checks again.
  *  - Local edits are checked with the files as they are. If other local changes are not being published, the edits are
  *    checked again without those, as other machines would get them. If only that fails, they need a held file.
  *  - An incoming change is checked on top of the local files. Unpublished edits are left out only if the local files
@@ -383,7 +410,10 @@ enum err trial_check(const struct policy *policy, enum step step, struct checker
 	if (is_excused)
 		return ERR_OK;
 	trial.sudoers = bytes_of_string(policy->ask->sudoers(policy->arena));
-	TRY(trial_narrow(policy, checker, &result, &trial, ret_problem));
+	if (trial_find_change(policy->names, step, UINT64_MAX) != NULL)
+		TRY(trial_narrow(policy, checker, &result, &trial, ret_problem));
+	else
+		TRY(trial_narrow_to_pull(policy, checker, &result, &trial, ret_problem));
 	const struct cause partly = cause_with(policy->arena, CAUSE_PARTLY_APPLIED, result.failure);
 	FOR_EACH_NAME(name, policy->names) {
 		struct search search = {.checker = checker, .trial = trial, .name = name, .problem = ret_problem};

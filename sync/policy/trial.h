@@ -9,6 +9,7 @@
  *     passes if the check reports nothing that it does not report without the change. A sudoers file is left out if a
  *     file that is not applied with it has taken over one of its rules, or restricts one of its new rules.
  *  4. An incoming access file that still fails is applied in part if it removes lines: sync/policy/partial.h.
+ *  5. If no access file is changing, a pull that fails together with other incoming changes gets a check of its own.
  */
 #pragma once
 
@@ -18,7 +19,7 @@
 /* The steps that one run of the checks is about. The steps of one change have been pending since the same moment. */
 struct trial {
 	enum step step;
-	enum { TRIAL_ALL, TRIAL_ACCESS, TRIAL_REVOCATIONS, TRIAL_NONE } part;
+	enum { TRIAL_ALL, TRIAL_CHOSEN, TRIAL_ACCESS, TRIAL_REVOCATIONS, TRIAL_NONE } part;
 	const struct name *change; /* one of its names, for TRIAL_ACCESS and TRIAL_REVOCATIONS */
 	bool hides_local;          /* other local changes are replaced by the cluster's versions */
 	struct bytes sudoers;      /* the content of the local sudoers files, once the check has failed */

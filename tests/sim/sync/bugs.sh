@@ -15,4 +15,5 @@ tests/sim/sync/sim --seed 13857 # the same in a new directory, where only the of
 tests/sim/sync/sim --seed 17351 # a new file and a private key appear around a reload
 tests/sim/sync/sim --seed 10130 # the status must name a failed check, not the wait for a reload
 tests/sim/sync/sim --seed 31389 # a sudoers file is deleted, another one loses a rule, and sync crashes
+tests/sim/sync/sim --seed 28724 # one file is pulled while the cluster's change of another fails the check
 exec tests/sim/sync/sim --bugs

@@ -13,7 +13,7 @@ enum { FILES_MAX = 2 };
 struct file {
 	const char *name, *old, *new; /* NULL: there is no such file */
 	const char *earlier;
-	bool was_missing;
+	bool was_missing, is_pulled;
 };
 
 struct path {
@@ -88,6 +88,7 @@ static void path_add(struct path *path, const struct file *file)
 	name->saved.was_missing = file->was_missing;
 	earlier_add(name, &earlier, from);
 	name->decision.step = path->step;
+	name->decision.is_chosen = file->is_pulled;
 	name->decision.is_revocation = name_controls_access(name) && file->new == NULL;
 }
 
@@ -178,6 +179,15 @@ static void nothing_else_counts_as_the_way_back(void **state)
 	    (struct path){STEP_APPLY, "typo", .files = {{"/keys", ANNA, ANNA "hang\n", .earlier = ANNA "hang\n"}}}, "");
 }
 
+static void a_pull_is_held_only_by_its_own_files(void **state)
+{
+	const struct file good = {"/main", "1", "2", .is_pulled = true},
+	                  bad = {"/main", "1", "typo", .is_pulled = true};
+	lets_through((struct path){STEP_APPLY, "", .files = {good, {"/other", "1", .new = "typo"}}}, "/main=new ");
+	lets_through((struct path){STEP_APPLY, "", .files = {bad, {"/other", "1", .new = "2"}}}, "");
+	lets_through((struct path){STEP_APPLY, "", .files = {bad, {"/keys", ANNA BERT, .new = ANNA}}}, "/keys=new ");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -186,6 +196,7 @@ int main(void)
 	    cmocka_unit_test(a_check_that_hangs_holds_other_changes_after_one_run),
 	    cmocka_unit_test(a_check_that_already_fails_excuses_the_way_back),
 	    cmocka_unit_test(nothing_else_counts_as_the_way_back),
+	    cmocka_unit_test(a_pull_is_held_only_by_its_own_files),
 	};
 	return UNIT_RUN(tests);
 }
