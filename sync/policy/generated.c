@@ -37,18 +37,20 @@ static void generated_count(struct name *name, const struct reload_run *last)
 }
 
 /* A reload that writes a new name each time, such as a dated backup, continues the highest count. A file that appears
- * just after a reload is more likely an edit, so a held file only makes it a suspect. */
+ * just after a reload is more likely an edit, so a held file only makes it a suspect. So does a file that the same
+ * reload has written, because that one is not its predecessor in a series. */
 struct highest {
 	uint8_t during, after;
 };
 
-static struct highest generated_find_highest(const struct names *names)
+static struct highest generated_find_highest(const struct names *names, const struct reload_run *last)
 {
 	struct highest highest = {0};
 	FOR_EACH_NAME(name, names) {
-		bool is_held = name->saved.mark == CAUSE_GENERATED;
+		bool is_current = name_exists(name, SIDE_LOCAL) && name->saved.changed_ns >= last->began_ns;
+		uint8_t limit = name->saved.mark == CAUSE_GENERATED || is_current ? GENERATED_SUSPECT - 1 : UINT8_MAX;
 		highest.during = MAX(highest.during, name->saved.rewrites);
-		highest.after = MAX(highest.after, is_held ? GENERATED_SUSPECT - 1 : name->saved.rewrites);
+		highest.after = MAX(highest.after, MIN(name->saved.rewrites, limit));
 	}
 	return highest;
 }
@@ -116,7 +118,7 @@ static void generated_release(struct names *names)
 
 void generated_note(struct names *names, const struct reload_run *last, int64_t now_ns)
 {
-	const struct highest highest = generated_find_highest(names);
+	const struct highest highest = generated_find_highest(names, last);
 	generated_release(names);
 	FOR_EACH_NAME(name, names) {
 		if (!generated_may_judge(name) || !name->facts.has_changed[SIDE_LOCAL])
