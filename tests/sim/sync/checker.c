@@ -259,6 +259,7 @@ void checker_see_accident(struct machine *machine, const char *what)
 	}
 }
 
+/* Sync publishes such an accident like an edit, so it can also conflict with another machine's edit. */
 void checker_pardon(const struct machine *machine, const char *what)
 {
 	for (EACH_NOTE(note)) {
@@ -269,6 +270,7 @@ void checker_pardon(const struct machine *machine, const char *what)
 		            note->file); /* an earlier accident may have left the same version */
 		notes_add_grants(NOTE_GRANTED, machine, note->file,
 		                 view_get(checker_cluster_view(machine), note->file.name));
+		checker_touch(machine, note->file);
 	}
 }
 
