@@ -480,13 +480,31 @@ void verify_postpone(const struct policy *policy, enum step step)
 	tree_fit(policy->names);
 }
 
+/* A revert leaves a file alone if it is saved at that moment, so the failed change is still the base of the new edit.
+ * If that edit fails too, going back to its base would not help. So the failed change stays a part of the next test. */
+static void verify_carry_over(const struct policy *policy, struct name *name)
+{
+	const struct version old = name->saved.tested.old;
+	uint64_t old_revision = name->saved.tested.old_revision;
+	bool stays = name->saved.tested.is_incoming && name->saved.tested.is_stuck && !verify_is_stuck(name) &&
+	             !version_equal(&name->base, &old) && verify_is_edit(policy, name);
+	memset(&name->saved.tested, 0, sizeof name->saved.tested);
+	if (!stays)
+		return;
+	name->saved.tested.is_incoming = true;
+	name->saved.tested.old = old;
+	name->saved.tested.old_revision = old_revision;
+	name->saved.tested.new = name->base;
+}
+
 /* The status is from the start of the round, so it still shows a quorum if a firewall rule has just taken effect. */
 void verify_begin_baseline(const struct policy *policy)
 {
 	struct verification *verification = &policy->state->verification;
 	verification->attempts = verification->phase == VERIFY_IDLE ? verification->attempts : 0;
 	verification->had_contact = policy->cluster != NULL && policy->cluster->has_quorum;
-	verify_forget_change(policy->names);
+	FOR_EACH_NAME(name, policy->names)
+		verify_carry_over(policy, name);
 	verify_move(policy, VERIFY_BASELINE);
 }
 

@@ -331,6 +331,23 @@ def a_reverted_edit_is_reported_even_if_the_file_is_saved_again_at_once(site):
             expect(crashes or len(_saved(a)) == 1, "it is saved once")
 
 
+def an_edit_during_a_revert_does_not_keep_the_failed_change(site):
+    gate = "--reload 'while test -e $ROOT/hold; do touch $ROOT/waits; sleep 0.05; done'"
+    with site.syncing(1, APP, f"{gate} {OPTIONS}") as (a,):
+        (worker,) = a.settle().workers()
+        a.sh("touch $ROOT/hold")
+        sh(f"{a.root}/bin/etcfs together . sh -c 'echo 2 >kind; echo fatal >main'", cwd=site[1] / "app")
+        until((a.root / "waits").exists, SECONDS, "the change is installed")
+        with _signalled_at(worker, "renameat2", "STOP"):
+            a.sh("rm $ROOT/hold")
+            a.wait_for("app/kind", "1\n")
+            a.sh("echo more >>app/main")
+        os.kill(worker, signal.SIGCONT)
+        a.wait_cause("/etc/app/main", "change-failed-test")
+        expect(a.text("app/main") == "good\n" and _reloads(a)[-1] == "good", f"it is back: {_reloads(a)}")
+        expect(_saved(a) == ["fatal\nmore\n"] and a.paths()["/etc/app"]["kept"], "the edit is saved and reported")
+
+
 def a_version_that_the_reload_has_not_read_has_not_passed(site):
     """A slow save begins during the reload. It ends after the test, or between the reload and the end of the test."""
     gate = "--reload 'while test -e $ROOT/hold; do touch $ROOT/waits; sleep 0.05; done'"
