@@ -15,6 +15,7 @@
 #include "base/cursor.h"
 #include "base/proto.h"
 #include "base/when.h"
+#include "store/object/top.h"
 #include "store/subtree/tree.h"
 #include "store/subtree/publish.h"
 #include "base/problem.h"
@@ -29,7 +30,7 @@ struct planned {
 	int64_t at_revision, at_time_ns;
 	int64_t revision;          /* the new one; 0: nothing was changed */
 	const struct caller *user; /* only of amend: see tree_amend */
-	bool is_dry_run;
+	bool is_dry_run, has_left_kubernetes;
 };
 
 enum err tree_check_path(struct rpc_call *call, ProtobufCBinaryData path)
@@ -279,12 +280,16 @@ static enum err restore_find(struct rpc_call *call, const char *text, struct pla
 }
 
 /* Replacing the whole tree must not delete or rewind the files that etcfs maintains. Without its current plan, a change
- * would skip its stages. */
+ * would skip its stages. The objects of Kubernetes belong to its API server, so not even a deleted one comes back. */
 static bool planned_spares_own(void *argument, struct bytes key)
 {
 	AUTO_ARENA struct arena arena = {0};
-	const struct planned *planned = ((const struct rpc_call *)argument)->state;
+	struct planned *planned = ((const struct rpc_call *)argument)->state;
 	struct kv_record record;
+	if (top_is_in_kubernetes(key)) {
+		planned->has_left_kubernetes = true;
+		return true;
+	}
 	return (scope_holds(BYTES_LITERAL(CONTROL_PLANS), key) || bytes_equal(key, BYTES_LITERAL(CRL_KEY))) &&
 	       kv_look(planned->tree.view, key, &arena, &record) == ERR_OK;
 }
@@ -319,6 +324,7 @@ static enum err restore_answer(struct rpc_call *call, const void *context, const
 	    .at_revision = planned->at_revision,
 	    .at_time = shape_time(planned->at_time_ns, &call->arena),
 	    .kept_owners = planned->tree.kept_owners,
+	    .left_kubernetes = planned->has_left_kubernetes,
 	    .too_old_count = planned->tree.too_old_count,
 	    .too_old_first = proto_data(planned->tree.too_old_first),
 	    .revision = planned->revision,
@@ -551,11 +557,14 @@ static enum err apply_plan(struct rpc_call *call, const Etcfs__Control__ApplyReq
 	if (err != ERR_OK)
 		return err;
 	planned_begin(call, planned, path);
-	planned->tree.spares = path.size == 0 ? planned_spares_own : NULL;
-	if (import != NULL && import->n_removed != 0)
+	planned->tree.spares = path.size == 0 && request->remove ? planned_spares_own : NULL;
+	bool is_undo = import != NULL && import->n_removed != 0;
+	if (is_undo)
 		planned->tree.spares = import_spares_unlisted;
+	/* An undo that removes files may be moving an object of Kubernetes back, so leaving that out would lose it. */
 	for (size_t at = 0; at < request->n_files && path.size == 0; at++)
-		wants[at].is_left |= planned_spares_own(call, wants[at].key);
+		if (!is_undo || !top_is_in_kubernetes(wants[at].key))
+			wants[at].is_left |= planned_spares_own(call, wants[at].key);
 	planned->at_revision = kv_view_revision(planned->tree.view);
 	planned->tree.goes_back = import != NULL && import->whole;
 	/* The ids of a remote administrator's machine mean nothing here, and could belong to anybody. */
@@ -590,6 +599,7 @@ static enum err apply_answer(struct rpc_call *call, const void *context, const P
 	Etcfs__Control__ApplyResponse *response = arena_take(&call->arena, sizeof *response);
 	*response = (Etcfs__Control__ApplyResponse){
 	    .base = PROTO_BASE(etcfs__control__apply_response),
+	    .left_kubernetes = planned->has_left_kubernetes,
 	    .at_revision = planned->at_revision,
 	    .revision = planned->revision,
 	    .changes = planned_changes(call),
@@ -637,6 +647,7 @@ static enum err import_answer(struct rpc_call *call, const void *context, const 
 	    .done = proto_data(planned->part.done),
 	    .full = planned->part.is_full,
 	    .kept_owners = planned->tree.kept_owners,
+	    .left_kubernetes = planned->has_left_kubernetes,
 	    .file_bytes_max = call->service->value_bytes_max,
 	    .request_bytes_max = control_request_bytes_max(call->caller),
 	};

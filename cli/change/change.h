@@ -61,6 +61,7 @@ struct change {
 	int64_t past_revision;     /* If it is set, `files` is empty, and the files come from this revision. */
 	bool is_stepwise;          /* The change needs several revisions. */
 	const char *why_unchecked; /* If it is set, `result` lacks a part of the change, so checks cannot run. */
+	bool leaves_kubernetes;    /* See RestoreResponse. */
 
 	/* For the commit. */
 	bool may_repeat;   /* Nobody has approved this particular plan, so a conflict leads to a new one. */
@@ -85,6 +86,10 @@ enum cli_exit change_make(struct change *change) MUST_USE;
 /* For a sender: as client_ask(), but it notices a conflict that change_make() can resolve. */
 enum cli_exit change_send(struct change *change, const char *method, const ProtobufCMessage *request,
                           struct arena *arena, void *ret_response) MUST_USE;
+
+#define CHANGE_LEAVES_KUBERNETES                                                                                       \
+	"a command on / leaves the keys of Kubernetes as they are; to change them, name their directory, such as "     \
+	"/registry"
 
 /* Says that nothing was changed. */
 enum cli_exit change_declined(void);

@@ -47,6 +47,7 @@ static enum cli_exit request_send_files(struct change *change, const char *metho
 	const Etcfs__Control__ApplyResponse *response;
 	TRY_EXIT(change_send(change, method, change->request, change->arena, &response));
 	change->result = RESULT_OF(response, 0);
+	change->leaves_kubernetes = response->left_kubernetes;
 	change->planned_at = response->at_revision;
 	return EXIT_OK;
 }
@@ -99,6 +100,7 @@ static enum cli_exit import_send(struct change *change, enum change_step step)
 	request->dry_run = step == CHANGE_PLAN;
 	TRY_EXIT(change_send(change, "import", &request->base, change->arena, &response));
 	change->result = RESULT_OF(response, response->kept_owners);
+	change->leaves_kubernetes = response->left_kubernetes;
 	change->planned_at = response->at_revision;
 	return EXIT_OK;
 }
@@ -124,6 +126,7 @@ static enum cli_exit restore_send(struct change *change, enum change_step step)
 		TRY_EXIT(change_find_revision(change->invocation, change->arena, &change->planned_at));
 	TRY_EXIT(change_send(change, "restore", &request->base, change->arena, &response));
 	change->result = RESULT_OF(response, response->kept_owners);
+	change->leaves_kubernetes = response->left_kubernetes;
 	change->past_revision = response->at_revision;
 	request->when = arena_format(change->arena, "%" PRId64, response->at_revision);
 	return EXIT_OK;

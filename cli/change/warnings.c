@@ -45,6 +45,8 @@ void change_warn(const struct plan *plan)
 		if (change->goes_back && (file->now == NULL || kept == 0))
 			ids_translate(&file->wanted->base, warn_if_locked_out, (void *)file->key, change->arena);
 	}
+	if (change->leaves_kubernetes)
+		command_note(CHANGE_LEAVES_KUBERNETES);
 	if (kept != 0)
 		command_note("%" PRIu64 " file%s present owner or ACL, because the old one is from before owners "
 		             "were converted, and would be locked out",

@@ -132,6 +132,7 @@ enum cli_exit restore_make(struct change *change, struct restore_outcome *outcom
 void restore_report(const struct change *change, struct restore_outcome *outcome)
 {
 	restore_take_result(&change->result, outcome);
+	outcome->response.left_kubernetes = change->leaves_kubernetes;
 	if (change->invocation->json) {
 		control_print_json(stdout, &outcome->response.base, CONTROL_INDENTED);
 	} else {

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "api/control/scope.h"
 #include "base/proto.h"
 #include "base/quantity.h"
 #include "cli/local/links.h"
@@ -11,6 +12,7 @@
 #include "cli/restore/outcome.h"
 #include "cli/restore/sources.h"
 #include "client/node/client.h"
+#include "store/object/top.h"
 
 struct restoring {
 	const char *path; /* in the backup */
@@ -38,11 +40,14 @@ static enum cli_exit restoring_add(void *argument, const struct kv_record *recor
 	Etcfs__Control__ApplyFile *file;
 	if (record->lease != 0)
 		return EXIT_OK;
-	bool is_same = restoring_is_same(restoring, record, scratch);
+	/* On /, the daemon leaves the objects of Kubernetes alone, so they must not count toward the limit. */
+	bool is_spared = scope_trim(proto_bytes(request->path)).size == 0 && strcmp(restoring->path, "/") == 0 &&
+	                 top_is_in_kubernetes(record->key);
+	bool is_same = is_spared || restoring_is_same(restoring, record, scratch);
 	enum cli_exit status = saved_file(is_same ? NULL : restoring->backup, restoring->path, record, scratch, &file);
 	if (status != EXIT_OK)
 		return status;
-	if (file->id[0] != '\0') {
+	if (file->id[0] != '\0' && !is_spared) {
 		const struct link *link =
 		    links_add(&restoring->links, 0, quantity_id(file->id), proto_bytes(file->name));
 		file->link_to = proto_data(link->count > 1 ? link->name : BYTES_NONE);

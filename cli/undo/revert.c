@@ -8,11 +8,13 @@
 
 #include "base/map.h"
 #include "base/proto.h"
+#include "cli/change/change.h"
 #include "cli/common/tree_client.h"
 #include "cli/history/file_role.h"
 #include "cli/undo/merge.h"
 #include "client/node/client.h"
 #include "client/terminal/terminal.h"
+#include "store/object/top.h"
 
 static Etcfs__Control__FileDetails bare_details = {.base = PROTO_BASE(etcfs__control__file_details), .bare = true};
 static const Etcfs__Control__TreeEntry implicit_directory = {.base = PROTO_BASE(etcfs__control__tree_entry),
@@ -35,6 +37,18 @@ static bool revert_guards_plan(const struct revert *revert, struct bytes key)
 	return revert->path.size == 0 && scope_holds(BYTES_LITERAL(CONTROL_PLANS), key);
 }
 
+/* A rename into or out of a directory of Kubernetes is not the work of its API server. No path but the whole tree
+ * covers both ends, and undoing only one of them could lose the file. */
+bool revert_leaves_to_kubernetes(const struct revert *revert, const struct net_file *file)
+{
+	bool leaves = revert->path.size == 0 && top_is_in_kubernetes(file->key);
+	for (const struct key_edit *step = file->history.edits; leaves && step <= net_last_edit(file); step++) {
+		struct bytes other = proto_bytes(step->event->operation->other_key);
+		leaves = other.size == 0 || top_is_in_kubernetes(other);
+	}
+	return leaves;
+}
+
 /* An undo of the whole tree never rewinds a rollout plan. It brings back a deleted one, or the next change would skip
  * its stages. The nodes restore the revocation list by themselves. */
 bool revert_may_change(const struct revert *revert, const struct net_file *file)
@@ -46,7 +60,8 @@ bool revert_may_change(const struct revert *revert, const struct net_file *file)
 	bool is_tombstone =
 	    scope_holds(revert->accounts, key) && fnmatch("*:deleted:*", arena_dup_string(&arena, key), 0) == 0;
 	return bytes_have_prefix(key, BYTES_LITERAL("/")) && !is_own && !is_tombstone &&
-	       !version_is_leased(&file->before) && !version_is_leased(&file->after);
+	       !revert_leaves_to_kubernetes(revert, file) && !version_is_leased(&file->before) &&
+	       !version_is_leased(&file->after);
 }
 
 static bool revert_covers(const struct revert *revert, const struct net_file *file)
@@ -316,8 +331,10 @@ enum cli_exit revert_plan(struct revert *revert)
 	size_t count;
 	const struct net *parts = revert_divide(revert, &count);
 	struct tree_keys edited = {0};
+	bool leaves_kubernetes = false;
 	for (const struct net *part = parts; part < parts + count; part++) {
 		for (const struct net_file *file = part->files; file < part->files + part->count; file++) {
+			leaves_kubernetes |= revert_leaves_to_kubernetes(revert, file);
 			if (!revert_covers(revert, file))
 				continue;
 			revert->top = key_common_path(edited.count != 0 ? revert->top : file->key, file->key);
@@ -326,6 +343,10 @@ enum cli_exit revert_plan(struct revert *revert)
 				revert_note_key(&edited, accounts, revert->arena);
 		}
 	}
+	if (leaves_kubernetes && edited.count == 0)
+		return command_fail(EXIT_FAILED, "nothing was undone, because " CHANGE_LEAVES_KUBERNETES);
+	if (leaves_kubernetes)
+		command_note(CHANGE_LEAVES_KUBERNETES);
 	if (edited.count == 0)
 		return EXIT_OK;
 	if (scope_holds(revert->accounts, revert->top))

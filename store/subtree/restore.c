@@ -84,11 +84,16 @@ static void restore_drop_leased(struct tree_records *records)
 	records->count = kept;
 }
 
+static bool restore_spares(const struct tree_plan *plan, struct bytes key)
+{
+	return plan->spares != NULL && plan->spares(plan->argument, key);
+}
+
 static void restore_drop_spared(const struct tree_plan *plan, struct tree_records *records)
 {
 	size_t kept = 0;
 	for (size_t at = 0; at < records->count; at++)
-		if (plan->spares == NULL || !plan->spares(plan->argument, records->records[at].key))
+		if (!restore_spares(plan, records->records[at].key))
 			records->records[kept++] = records->records[at];
 	records->count = kept;
 }
@@ -118,6 +123,8 @@ static enum err restore_leave_transient(struct tree_plan *plan, const struct res
 	bool has_gaps = restore->revision < kv_view_forgotten(plan->view);
 	for (size_t at = 0; has_gaps && at < match->now.count; at++) {
 		const struct kv_record *record = &match->now.records[at];
+		if (restore_spares(plan, record->key))
+			continue;
 		bool is_forgotten = restore_is_forgotten(plan, match, record);
 		has_others |= !is_forgotten && !kv_is_transient(plan->view, record) && !tree_is_directory(record->key);
 		if (is_forgotten && plan->too_old_count++ == 0)

@@ -42,7 +42,7 @@ PARTS = {
     "cli": ["base/", "base/tls/issue.h", "base/tls/issued.h", "base/tls/pem.h", "base/tls/tls.h", "base/http_client/",
             "client/", "sync/", "store/kv.h", "store/object/attr.h", "store/object/owners.h", "store/backup/backup.h",
             "store/backup/source/seal.h", "api/control/control.h", "api/control/scope.h", "store/object/sync_attr.h",
-            "store/object/concealed.h"],
+            "store/object/concealed.h", "store/object/top.h"],
     "mountd/audit": ["base/", "replica/replica.h", "store/kv.h"],
     "mountd/backups": ["base/", "store/backup/backup.h", "store/backup/source/seal.h", "replica/replica.h",
                        "store/kv.h"],

@@ -382,6 +382,39 @@ def apply_keeps_the_mode_of_the_root(cluster):
     expect(not os.path.exists(n1 / "rooted") and load(n1 / "below/one") == "f\n", "restore brings everything back")
 
 
+def a_command_on_the_root_leaves_kubernetes_alone(cluster):
+    n1 = cluster[1]
+    folder, backup = n1.folder / "whole", n1.folder / "whole.backup"
+    objects = ("registry/pods/changed", "registry/pods/deleted", "kubernetes.io/added")
+
+    def expect_left(*words, status=0):
+        said = n1.etcfs(*words, "--yes", status=status)
+        texts = [load(n1 / name) if os.path.exists(n1 / name) else None for name in objects]
+        expect(texts == ["new", None, "new"] and "leaves the keys of Kubernetes" in said, f"{words}: {texts} {said}")
+
+    save(n1 / "motd", "old")
+    for name in objects[:2]:
+        etcdctl.put(n1, f"/{name}", b"old")
+    then = now(n1)
+    n1.etcfs("backup", backup)
+    sh(f"mkdir -p {folder}/registry/pods; cd {folder}; printf old | tee motd {objects[0]} {objects[1]}")
+    etcdctl.run(n1, "del", f"/{objects[1]}")
+    for name in objects[::2]:
+        last = etcdctl.put(n1, f"/{name}", b"new")
+    expect_left("undo", "--edit", last, status=1)
+    for words in (("restore", "--at", then, "/"), ("restore", "--from", backup, "/"),
+                  ("apply", "--delete", "--to", "/", folder), ("import", "--delete", "--to", "/", folder)):
+        save(n1 / "motd", "new")
+        expect_left(*words)
+        expect(load(n1 / "motd") == "old", f"{words} changes the other files")
+    before = now(n1)
+    sh("mv registry moved", cwd=n1.mount)
+    n1.etcfs("undo", "--yes", "--edit", f"{before + 1}-{now(n1)}")
+    expect(load(n1 / objects[0]) == "new" and not os.path.exists(n1 / "moved"), "a rename is undone at both ends")
+    n1.etcfs("restore", "--yes", "--at", then, "/registry")
+    expect([load(n1 / name) for name in objects[:2]] == ["old", "old"], "the directory itself can be restored")
+
+
 if __name__ == "__main__":
     run(SteadyCluster(3), an_archive_keeps_what_a_copy_keeps, a_subtree_is_restored_as_it_was,
         times_are_in_the_time_zone_of_the_user, on_a_terminal_restore_asks_first,
@@ -389,6 +422,7 @@ if __name__ == "__main__":
         a_restore_too_large_for_one_revision_is_refused, a_restore_is_planned_again_after_a_change_by_others,
         a_restore_raises_events_for_the_changes_only, a_directory_is_applied_in_one_revision,
         a_directory_that_is_removed_meanwhile_does_not_come_back, apply_refuses_to_replace_objects_of_another_type,
-        apply_keeps_the_mode_of_the_root, needs=["setfattr", "etcdctl", "setpriv", "split"],
+        apply_keeps_the_mode_of_the_root, a_command_on_the_root_leaves_kubernetes_alone,
+        needs=["setfattr", "etcdctl", "setpriv", "split"],
         exhaustive=[a_restore_is_planned_again_after_a_change_by_others,
                     a_restore_too_large_for_one_revision_is_refused])

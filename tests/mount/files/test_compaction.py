@@ -70,11 +70,15 @@ def files_keep_their_history_if_a_client_compacts(cluster):
     n1 = cluster[1]
     (n1 / "nginx").mkdir()
     save(n1 / "nginx/site", "old" * 2000)
+    (n1 / "shared").mkdir()
+    (n1 / "shared").chmod(0o777)
+    etcdctl.put(n1, "/shared/key", b"first" * 2000)
     etcdctl.put(n1, "/registry/pod", b"first" * 2000)
     old = str(etcdctl.revision(n1))
     save(n1 / "nginx/site", "new")
     etcdctl.put(n1, "/registry/pod", b"second")
     etcdctl.put(n1, "/registry/added", b"since")
+    etcdctl.put(n1, "/shared/key", b"second")
     etcdctl.run(n1, "compaction", "--physical", etcdctl.revision(n1))
     expect(is_compacted(n1, old), "for etcd's clients, the history of all keys has ended")
     said = etcdctl.run(n1, "watch", "--rev", old, "/nginx/site", status=None)
@@ -96,10 +100,11 @@ def files_keep_their_history_if_a_client_compacts(cluster):
     expect(facts["oldest_revision"] <= int(old) < facts["oldest_complete_revision"], facts)
     expect(f"of clients' keys since {facts['oldest_complete_revision']}" in said and "whole" not in said, said)
     expect("no longer available" in n1.etcfs("restore", "--at", old, "/registry", status=1), "nothing is restored")
-    expect("/registry/pod: cannot restore that version" in n1.etcfs("restore", "--yes", "--at", old, "/"),
+    expect("/shared/key: cannot restore that version" in n1.etcfs("restore", "--yes", "--at", old, "/"),
            "the rest can")
     expect(load(n1 / "nginx/site") == "old" * 2000, "the file is restored")
-    expect([load(n1 / "registry" / name) for name in ("pod", "added")] == ["second", "since"], "the keys stay")
+    expect([load(n1 / name) for name in ("registry/pod", "registry/added", "shared/key")] ==
+           ["second", "since", "second"], "the keys stay")
 
 
 def store_has(node, secret):
