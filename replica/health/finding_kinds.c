@@ -76,7 +76,8 @@ const struct finding_row finding_rows[FINDING_KINDS] = {
     [FINDING_COPY_FAILING] = {"copy_failing", FINDING_ASK_THERE},
     [FINDING_NOTIFY_FAILING] = {"notify_failing",
                                 "run 'journalctl -u etcfs-notify' on that machine to see why its command fails; if the "
-                                "notifier has died, start it again, or delete notify.running in the data directory"},
+                                "notifier has died or hangs, restart it, or delete notify.running in the data "
+                                "directory"},
     [FINDING_VERSIONS] = {"versions", "upgrade etcfs on that machine (see docs/upgrade.md)"},
     [FINDING_PLAIN_PORT] =
         {"plain_port",

@@ -9,7 +9,7 @@ import signal
 import socketserver
 import threading
 
-from lib.harness import BUILDDIR, Skip, expect, scaled, spawn, until
+from lib.harness import BUILDDIR, Skip, expect, scaled, shifted_clocks, spawn, until
 
 MAIL_SECONDS = 60
 # The headers are pasted together without any care, as an administrator's script would do it.
@@ -62,14 +62,16 @@ class Notifiers(contextlib.AbstractContextManager):
         self.server.shutdown()
         self.server.server_close()
 
-    def start(self, *nodes, programs=BUILDDIR):
-        environment = with_faster_clocks(self.speed) if self.speed != 1 else None
+    def start(self, *nodes, programs=BUILDDIR, behind_s=0):
+        """With `behind_s`, their steady clocks run at the normal speed, but that far behind the daemons'."""
+        environment = with_faster_clocks(self.speed) if self.speed != 1 and not behind_s else None
+        etcfs = [*(["unshare", *shifted_clocks(-behind_s)] if behind_s else []), programs / "etcfs"]
         command = f"unset LD_PRELOAD; {self.before}; {SEND.format(self.server.server_address[1])}"
         for node in nodes:
             connections = self.log(node).count("notify_connected")
             with open(node.folder / "notify.log", "a", encoding="utf-8") as log:
                 self.processes[node] = spawn(
-                    [programs / "etcfs", "--data-dir", node.data, "notify", "--exec", command, *self.words], log,
+                    [*etcfs, "--data-dir", node.data, "notify", "--exec", command, *self.words], log,
                     env=environment, cwd=node.folder)
             until(lambda node=node, old=connections: self.log(node).count("notify_connected") > old and
                   any(node.data.glob("notify.????????")), MAIL_SECONDS, f"the notifier of {node.name} has begun")

@@ -225,6 +225,17 @@ def a_dead_notifier_is_a_finding_but_a_stopped_one_is_not(_):
         expect(not findings(site[1], "notify_failing"), "the administrator has stopped it")
 
 
+def a_frozen_notifier_is_a_finding_that_another_member_sends(_):
+    """Its clock is behind, so only a few seconds are left of the two minutes that a round may take."""
+    with Site(2) as site, Notifiers(speed=SPEED) as notifiers:
+        notifiers.start(site[1], behind_s=115).wait_greeted()
+        notifiers.processes[site[1]].send_signal(signal.SIGSTOP)
+        expect("hangs" in wait_finding(site[2], "notify_failing", "n1"), "it says what to do")
+        notifiers.start(site[2]).next("notify_failing on n1", "no_backup", "This is etcfs on n2")
+        notifiers.processes[site[1]].send_signal(signal.SIGCONT)
+        until(lambda: not findings(site[2], "notify_failing"), MAIL_SECONDS, "the finding has ended")
+
+
 def a_failed_check_is_sent_without_its_output(_):
     check = "--check 'echo >>$ROOT/checks; ! grep -r bad /etc/app'"
     with _notifying() as (site, notifiers), site.syncing(1, "mkdir app; echo good >app/main", check) as (machine,):
