@@ -60,7 +60,7 @@ static enum cli_exit guess_doubt_link(const struct revert *revert, const char **
 	return status;
 }
 
-/* An `rm -r` can also change plans, but only by deleting them. */
+/* An `etcfs del` can also change plans, but only by deleting them. */
 static enum cli_exit guess_writes_plan(const struct revert *revert, int64_t revision, bool *ret_writes)
 {
 	const Etcfs__Control__LogResponse *page;

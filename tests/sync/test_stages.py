@@ -10,7 +10,7 @@ import re
 import shutil
 import sys
 
-from lib.harness import BUILDDIR, expect, fetch, save, scaled, sh, until
+from lib.harness import expect, fetch, save, scaled, sh, until
 from lib.metrics import Metrics
 from lib.observers import ObservedCluster
 from lib.runner import cases_in, run
@@ -460,13 +460,24 @@ def only_sound_plans_of_root_count(cluster):
         until(lambda: "plan is invalid" in machine.sync("", status=None), ARRIVAL_SECONDS, "the machine waits")
         save(plan, text)
         _wait_state(cluster, "approval")
-        os.chown(plan, 1000, 1000)
-        machine.wait_for("app/main", "1")
-        _wait_findings(cluster, "rollout_stopped")
-        expect("changes are not staged" in _rollout(cluster, "plan"), "the list explains why")
+        for accident in ("chown 1000 app", "chmod g+w app", "chmod o+w ."):
+            sh(accident, cwd=plan.parent)
+            until(lambda: "other than root" in machine.sync("", status=None), ARRIVAL_SECONDS, "the machine waits")
+            expect("held back" in _rollout(cluster, "plan"), "the list explains why")
+            sh("chown 0 app; chmod go-w . app", cwd=plan.parent)
+            until(lambda: "other than root" not in machine.sync("", status=None), ARRIVAL_SECONDS, "the plan is valid")
         os.chown(plan.parent, 1000, 1000)
+        _wait_findings(cluster, "rollout_stopped")
         expect("other than root" in _rollout(cluster, "plan /app --stages all", status=1), "nor can it get a new plan")
         os.chown(plan.parent, 0, 0)
+        for accident in ("rm -r etcfs-rollouts", "mv etcfs-rollouts old", "mv etcfs-rollouts/app old"):
+            sh(accident, cwd=cluster[1].mount, status=1)
+        sh("touch .app.swp; rm .app.swp; sed -i '' app", cwd=plan.parent)
+        _wait_state(cluster, "approval")
+        expect(machine.text("app/main") == "0", "no accident has released the change")
+        _rollout(cluster, "promote /app")
+        machine.wait_for("app/main", "1")
+        _wait_state(cluster, "idle")
         machine.sync("add --yes /etc/app --staged=false")
         until(lambda: "do not protect n1: it does not sync" in _rollout(cluster, "plan /app --stages all"),
               ARRIVAL_SECONDS, "the plan names the machine")
@@ -478,8 +489,8 @@ def only_sound_plans_of_root_count(cluster):
 def an_undo_of_everything_brings_back_a_deleted_plan_but_rewinds_none(cluster):
     n1 = cluster[1]
     with _syncing(cluster, cluster.nodes[:2], "--stages 1,ask,all") as machines:
-        for wipe in ("rm -r etcfs-rollouts app", f"{BUILDDIR}/etcfs --data-dir {n1.data} del -y --recursive /"):
-            sh(wipe, cwd=n1.mount)
+        for path in ("/etcfs-rollouts", "/"):
+            n1.etcfs("del", "--yes", "--recursive", path)
             n1.etcfs("undo", "--yes", "/")
             _wait_state(cluster, "idle")
         save(n1 / "app/main", "1")
