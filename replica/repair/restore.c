@@ -51,35 +51,38 @@ static uint64_t restore_new_id(void)
 	return id != 0 ? id : 1; /* 0 stands for "none" */
 }
 
-/* Why a member that only read cannot be one in the new cluster. NULL: it can. */
-static const char *restore_obstacle(const struct replica_options *options, const struct kv_member *self,
-                                    const struct kv_member *reader)
+/* A node with both the name and the address of a read-only member is that machine, and the administrator has chosen it
+ * as the voter. A node with only one of them would displace the member, whose machine could then join as a writer. */
+static enum err restore_check_reader(const struct kv_member *self, const struct kv_member *reader, bool *ret_is_self,
+                                     struct problem *problem)
 {
-	if (strcmp(reader->name, self->name) == 0 || address_lists_meet(reader->peer_urls, self->peer_urls))
-		return "this node has its name or its address";
-	if (options->peer_certificate == NULL || options->plain_peers)
-		return "read-only members need TLS between all members, without --allow-plain-peers";
+	bool has_name = strcmp(reader->name, self->name) == 0;
+	bool has_address = address_lists_meet(reader->peer_urls, self->peer_urls);
 	if (strlen(reader->name) > LIMIT_MEMBER_STRING_BYTES || strlen(reader->peer_urls) > LIMIT_MEMBER_STRING_BYTES)
-		return "its name or its address is too long";
-	return NULL;
+		return problem_set(problem, "the name or the address of a read-only member in the backup is too long");
+	if (has_name != has_address)
+		return problem_set(
+		    problem,
+		    "this node has the %s of the read-only member %.64s at %.128s; give it another %s, or "
+		    "both that name and that address if it is the same machine",
+		    has_name ? "name" : "address", reader->name, reader->peer_urls,
+		    has_name ? "name" : "address or port");
+	*ret_is_self = has_name;
+	return ERR_OK;
 }
 
-/* Each is added as by `etcfs member add --read-only`, so that its machine has no moment to join with more rights. */
-static struct kv_member_list restore_keep_readers(const struct replica_options *options, const struct kv_member *self,
-                                                  const struct kv_member_list *former, struct arena *arena)
+/* Each is added as by `etcfs member add --read-only`, so that its machine has no moment to join with more rights. That
+ * is also done without TLS, where the leader then refuses any other machine that was not added in advance. */
+static enum err restore_keep_readers(const struct kv_member *self, const struct kv_member_list *former,
+                                     struct arena *arena, struct kv_member_list *ret_kept, struct problem *problem)
 {
 	struct kv_member_list kept = {.members = arena_zero(arena, former->count, sizeof *kept.members)};
 	for (size_t at = 0; at < former->count; at++) {
 		const struct kv_member *reader = &former->members[at];
-		const char *obstacle = restore_obstacle(options, self, reader);
-		if (obstacle != NULL) {
-			log_warn("reader_lost",
-			         "name=%.255s reason=\"%s\" consequence=\"this member was read-only, and its machine "
-			         "can now join with write access\" remedy=\"revoke its certificate, or fix the cause "
-			         "and run `etcfs member add --read-only %.255s %.255s` before it joins\"",
-			         reader->name, obstacle, reader->name, reader->peer_urls);
+		bool is_self = false;
+		TRY(restore_check_reader(self, reader, &is_self, problem));
+		if (is_self)
 			continue;
-		}
 		kept.members[kept.count++] = (struct kv_member){.id = restore_new_id(),
 		                                                .name = reader->name,
 		                                                .peer_urls = reader->peer_urls,
@@ -87,11 +90,12 @@ static struct kv_member_list restore_keep_readers(const struct replica_options *
 		                                                .claim = KV_CLAIM_OPEN,
 		                                                .reads_only = true};
 	}
-	return kept;
+	*ret_kept = kept;
+	return ERR_OK;
 }
 
-static enum err restore_readers(const struct replica_options *options, struct backup *backup, struct arena *arena,
-                                struct load_options *load, struct problem *problem)
+static enum err restore_readers(struct backup *backup, struct arena *arena, struct load_options *load,
+                                struct problem *problem)
 {
 	struct kv_member_list former = {0};
 	enum err err = backup_readers(backup, arena, &former, problem);
@@ -100,8 +104,9 @@ static enum err restore_readers(const struct replica_options *options, struct ba
 		         "reason=\"this backup is too old to list the read-only members\" consequence=\"if there were "
 		         "any, their machines can join with write access\" remedy=\"before they join, run `etcfs "
 		         "member add --read-only NAME URL` for each\"");
-	load->readers = restore_keep_readers(options, load->member, &former, arena);
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
+	else if (err != ERR_OK)
+		return err;
+	return restore_keep_readers(load->member, &former, arena, &load->readers, problem);
 }
 
 static void restore_say_readers(const struct kv_member_list *readers)
@@ -179,7 +184,7 @@ static enum err restore_read(const struct replica_options *options, struct ident
 	if (err != ERR_OK)
 		return err;
 	identity->is_from_etcd = backup_about(backup)->kind == BACKUP_ETCD;
-	err = restore_readers(options, backup, &arena, &load, problem);
+	err = restore_readers(backup, &arena, &load, problem);
 	load.config_payload = restore_configuration(&load, &arena);
 	if (err == ERR_OK)
 		err = backup_restore(backup, &load, &listener, ret_place, problem);

@@ -370,8 +370,14 @@ def it_still_only_reads_after_a_restore(site):
     expect(errno_of(save, other / "new", "z") == errno.EROFS, "under another name, a machine gets no more rights")
     save(writer / "new", "a machine that was added writes")
     first.etcfs("member", "remove", "n4")
-    said = load(with_new_disk(site[1], restore=backup, allow_plain_peers=True).log)
-    expect("reader_lost name=n4" in said and f"member add --read-only n4 {n4.peer_url}" in said, said)
+    with_new_disk(site[1], restore=backup, allow_plain_peers=True)
+    expect(site[1].members()["n4"]["reads_only"], "it stays read-only although other nodes need no TLS")
+    n4.forget()
+    for node, name, clash in (site.another("n23"), "n4", "name"), (n4, "n24", "address"):
+        node.options.update(name=name, join=None, restore=backup)
+        expect(node.start().process.wait(scaled(SECONDS)) != 0, f"a node with only its {clash} is refused")
+        expect(f"has the {clash} of the read-only member n4" in load(node.log), node.log_tail())
+    save(with_new_disk(n4, name="n4") / "new", "its own machine can become the voter")
 
 
 def without_tls_nobody_is_told_to_only_read(_):
