@@ -319,6 +319,7 @@ const struct raft_config *raft_config_now(const struct raft *raft);
 
 struct raft_peer_status {
 	uint64_t id, match, next;
+	uint64_t heard_ms;  /* the time of its last message */
 	bool recent_active; /* heard within an election timeout */
 	bool parted;        /* its connection broke after its last message; it may have crashed and lost its log */
 	bool snapshot;

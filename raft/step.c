@@ -241,6 +241,7 @@ size_t raft_peers(const struct raft *raft, struct raft_peer_status *ret_peers, s
 		    .id = peer->id,
 		    .match = self ? raft->writes.durable : peer->match,
 		    .next = self ? raft_last(raft) + 1 : peer->next,
+		    .heard_ms = peer->heard_ms,
 		    .recent_active = self || raft->now_ms < peer->heard_ms + raft->options.election_timeout_ms,
 		    .parted = !self && peer->parted,
 		    .snapshot = peer->progress == RAFT_SNAPSHOTTING};

@@ -212,6 +212,7 @@ static void roster_see(struct roster_member *member, const struct raft_peer_stat
 	bool heard = self || (peer->recent_active && peer->match != 0);
 	member->heard = heard && !peer->parted;
 	member->parted = heard && peer->parted;
+	member->heard_ms = self ? UINT64_MAX : peer->heard_ms;
 	member->fetches = !self && peer->snapshot;
 	if (self)
 		member->lag = 0;
@@ -300,7 +301,11 @@ static void loop_carry_out(struct loop *loop, const struct roster *roster, const
 		loop_transfer(loop, decision->id); /* a repeated request has no effect */
 	if (!decision->take)
 		return;
-	enum err err = loop_reconfigure(loop, &decision->step);
+	/* A voter that has lost power breaks no connection, and counts as alive for another election timeout. So the
+	 * request is repeated until the remaining voters have answered, or until the silent one no longer counts. */
+	enum err err = roster_is_confirmed(roster, &decision->step, loop->asked_ms)
+	                   ? loop_reconfigure(loop, &decision->step)
+	                   : ERR_BUSY;
 	if (err != ERR_OK) {
 		decision->err = err == ERR_INVALID ? ERR_INVALID : ERR_BUSY;
 		decision->take = false;
@@ -339,6 +344,8 @@ static void loop_consider(struct loop *loop, const struct replica_change *change
 	struct raft_status status;
 	struct decision decision = {.err = ERR_NOT_LEADER, .id = change->id};
 	raft_status(loop->core, &status);
+	if (asker->attempt % (1 << CHANGE_REQUESTS_TRIES_BITS) == 1)
+		loop->asked_ms = loop->now_ns / CLOCK_NS_PER_MS;
 	if (reform_takes(&loop->reform, change, asker))
 		return;
 	if (status.settled)

@@ -114,6 +114,7 @@ struct loop {
 	struct random random; /* for the ids of new members */
 	struct change_requests *change_requests;
 	struct reform reform;
+	uint64_t asked_ms; /* when the first try of the latest request for a change arrived */
 	struct leases leases;
 	struct reads reads;
 	uint64_t led_since_ns, roster_at_ns;

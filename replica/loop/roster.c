@@ -82,7 +82,7 @@ struct roster_tally {
 	const struct roster_member *silent; /* one of the voters that would not answer */
 };
 
-static struct roster_tally roster_tally(const struct roster *roster, const struct roster_step *step)
+static struct roster_tally roster_tally(const struct roster *roster, const struct roster_step *step, uint64_t since_ms)
 {
 	struct roster_tally tally = {0};
 	for (size_t i = 0; i < roster->count; i++) {
@@ -90,7 +90,7 @@ static struct roster_tally roster_tally(const struct roster *roster, const struc
 		if (!step_makes_voter(step, member))
 			continue;
 		tally.voters++;
-		bool answers = member->heard && !member->fetches;
+		bool answers = member->heard && member->heard_ms >= since_ms && !member->fetches;
 		tally.heard += answers;
 		if (!answers)
 			tally.silent = member;
@@ -105,13 +105,13 @@ static bool tally_is_quorum(const struct roster_tally *tally)
 
 size_t roster_voters_after(const struct roster *roster, const struct roster_step *step)
 {
-	return roster_tally(roster, step).voters;
+	return roster_tally(roster, step, 0).voters;
 }
 
 bool roster_is_safe(const struct roster *roster, const struct roster_step *step, char ret_why[ROSTER_WHY_BYTES])
 {
 	static const struct roster_step nothing = {0};
-	struct roster_tally now = roster_tally(roster, &nothing), after = roster_tally(roster, step);
+	struct roster_tally now = roster_tally(roster, &nothing, 0), after = roster_tally(roster, step, 0);
 	const struct roster_tally *worse = tally_is_quorum(&now) ? &after : &now;
 	if (after.voters == 0) {
 		snprintf(ret_why, ROSTER_WHY_BYTES, "no voter would be left; promote another member first");
@@ -125,6 +125,15 @@ bool roster_is_safe(const struct roster *roster, const struct roster_step *step,
 	         "(%016" PRIx64 ") and let it catch up, or remove it",
 	         worse->voters, worse->heard, worse->silent->known.name, worse->silent->known.id);
 	return false;
+}
+
+bool roster_is_confirmed(const struct roster *roster, const struct roster_step *step, uint64_t since_ms)
+{
+	bool changes_votes = false;
+	for (size_t i = 0; i < roster->count; i++)
+		changes_votes |= step_makes_voter(step, &roster->members[i]) != roster->members[i].voter;
+	struct roster_tally after = roster_tally(roster, step, since_ms);
+	return !changes_votes || tally_is_quorum(&after);
 }
 
 /* ---- automatic steps ---- */

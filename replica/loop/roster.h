@@ -39,6 +39,7 @@ struct roster_member {
 	/* The leader had heard from it, and then the connection broke. A crash may have cost it its log, so it does not
 	 * count until it answers. */
 	bool parted;
+	uint64_t heard_ms; /* when the leader last heard from it */
 	/* It is fetching a snapshot. Until the snapshot is installed, it acknowledges nothing, and does not vote if its
 	 * log is damaged. */
 	bool fetches;
@@ -75,6 +76,8 @@ void roster_step_say(struct roster_step *step, const struct kv_member *fact);
 /* True if the leader has heard recently from a quorum of the voters, both now and after the step. Else ret_why explains
  * it to people. */
 bool roster_is_safe(const struct roster *roster, const struct roster_step *step, char ret_why[ROSTER_WHY_BYTES]);
+/* True if the step changes no vote, or if a quorum of the voters after it has answered the leader since that time. */
+bool roster_is_confirmed(const struct roster *roster, const struct roster_step *step, uint64_t since_ms);
 size_t roster_voters_after(const struct roster *roster, const struct roster_step *step);
 
 /* Gives the member the place of the one that it replaces: its vote, or the wish to have none, or its right to read

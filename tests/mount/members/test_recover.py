@@ -228,17 +228,16 @@ def the_learner_of_a_pair_may_have_missed_changes(_):
 
 
 def an_uncommitted_removal_does_not_make_a_pair(_):
-    """The other two voters never hear of it, and are a majority without the survivor."""
-    with Cluster(3, election_timeout="2s") as cluster:
+    """For all that the survivor knows, the other two voters never heard of it, and are a majority without it."""
+    with Cluster(3) as cluster:
         left, others = cluster.leader(), cluster.followers()
         save(left / "file", "1")
         cluster.wait_applied()
-        for node in others:  # If they were killed, the leader could see its connections close, and refuse the removal.
-            node.signal(signal.SIGSTOP)
-        left.etcfs("member", "remove", "--timeout", "1s", others[0].name, status=None)
-        for node in others:  # lose() would let them run for a moment, in which they could store the removal.
-            node.process.kill()
-        lose(left, *others)
+        commit = (left.data / "log/commit").read_bytes()
+        left.etcfs("member", "remove", others[0].name)
+        cluster.kill_all()
+        (left.data / "log/commit").write_bytes(commit)  # as after a power cut
+        lose(left.start(), *others)
         expect(left.members()[left.name]["last_index"] > left.status()["applied"], "the removal is only in the log")
         expect(not _would_be_complete(left), "changes may be missing")
 

@@ -34,6 +34,14 @@ static void world_change(struct world *world, struct replica_change change, stru
 	world_run(world, 0);
 }
 
+/* The voters answer the leader, and a request that has waited for that is repeated. */
+static void world_confirm(struct world *world, uint64_t voters)
+{
+	for (uint64_t id = 2; id <= voters; id++)
+		world_acknowledge(world, id);
+	world_run(world, CHANGE_REQUESTS_PAUSE_MS);
+}
+
 static const struct replica_change addition = {
     .kind = REPLICA_ADD, .name = "n9", .peer_urls = "tcp://f:1", .client_urls = "http://f:2", .claim = 600};
 
@@ -264,6 +272,7 @@ static void a_change_that_is_overwritten_is_not_answered_as_done(void **state)
 	struct world world;
 	world_init(&world, 3);
 	world_lead(&world, 3);
+	world_acknowledge(&world, 2);
 	loop_hear_change(&world, 3, 1, &(struct replica_change){.kind = REPLICA_REMOVE, .id = 3});
 	assert_int_equal(world_configuration(&world).member_count, 2);
 	uint64_t index = world_last_write(&world)->entries[0].index;
@@ -329,6 +338,29 @@ static void a_voter_whose_connection_broke_does_not_count_until_it_answers(void 
 	assert_int_equal(world_asks_to_remove(&world, 2, 1), 2);
 	world_acknowledge(&world, 3);
 	assert_int_equal(world_asks_to_remove(&world, 2, 2), UINT32_MAX); /* under way */
+	world_fini(&world);
+}
+
+/* 3 has just lost power, so its connection is still open. */
+static void a_voter_counts_only_if_it_answers_after_the_request(void **state)
+{
+	struct world world;
+	struct changed changed;
+	world_init(&world, 3);
+	world_lead(&world, 3);
+	world_change(&world, (struct replica_change){.kind = REPLICA_REMOVE, .id = 2}, &changed);
+	for (int i = 0; i < TIMEOUT_MS / HEARTBEAT_MS + 1; i++) {
+		world_forget(&world);
+		world_acknowledge(&world, 2);
+		world_run(&world, HEARTBEAT_MS);
+	}
+	assert_int_equal(changed.err, ERR_INVALID);
+	assert_int_equal(raft_config_now(loop_core(world.loop))->count, 3);
+	world_acknowledge(&world, 3);
+	world_run(&world, 1);
+	world_change(&world, (struct replica_change){.kind = REPLICA_REMOVE, .id = 2}, &changed);
+	world_confirm(&world, 3);
+	assert_int_equal(world_configuration(&world).member_count, 2);
 	world_fini(&world);
 }
 
@@ -401,6 +433,7 @@ static void an_uncommitted_change_has_an_unknown_outcome_at_its_deadline(void **
 	world_init(&world, 3);
 	world_lead(&world, 3);
 	world_change(&world, (struct replica_change){.kind = REPLICA_REMOVE, .id = 3}, &changed);
+	world_confirm(&world, 3);
 	assert_int_equal(world_configuration(&world).member_count, 2);
 	for (int i = 0; i < 12; i++) {
 		world_forget(&world);
@@ -418,6 +451,7 @@ static void a_leader_that_removes_itself_answers_and_steps_down(void **state)
 	world_init(&world, 3);
 	world_lead(&world, 3);
 	world_change(&world, (struct replica_change){.kind = REPLICA_REMOVE, .id = SELF}, &changed);
+	world_confirm(&world, 3);
 	world_sync(&world);
 	world_acknowledge(&world, 2);
 	assert_int_equal(atomic_load(&world.shown.role), RAFT_LEADER); /* it does not count towards the quorum */
@@ -477,6 +511,7 @@ int main(void)
 	    cmocka_unit_test(a_change_that_is_overwritten_is_not_answered_as_done),
 	    cmocka_unit_test(a_new_leader_does_not_refuse_for_good),
 	    cmocka_unit_test(a_voter_whose_connection_broke_does_not_count_until_it_answers),
+	    cmocka_unit_test(a_voter_counts_only_if_it_answers_after_the_request),
 	    cmocka_unit_test(a_voter_with_a_damaged_log_does_not_count),
 	    cmocka_unit_test(a_new_leader_applies_the_configuration_before_it_makes_another),
 	    cmocka_unit_test(an_uncommitted_change_has_an_unknown_outcome_at_its_deadline),
