@@ -8,8 +8,9 @@
  *  1. A certificate that a present member has used does not end. Members may share one, and a replacement may have the
  *     certificate of the member that it replaces.
  *  2. A joiner's certificate is recorded before it is let in, and so before the member that it replaces is removed.
- *  3. `etcfs recover` and a restore end no certificate. They can happen on both sides of a partition, and each side
- *     would then teach the observers to refuse the other one for ever.
+ *  3. `etcfs recover` removes all other members, so it ends their certificates. If it was run on both sides of a
+ *     partition, observers refuse the other side until that has a new certificate.
+ *  4. A restore ends no certificate. A backup does not list them, and the same machines may form the new cluster.
  */
 #include "replica/private.h"
 

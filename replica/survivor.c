@@ -207,6 +207,7 @@ struct survivor {
 	struct replica *replica;
 	struct arena arena;
 	const char *work, *old, *backup; /* paths */
+	struct kv_member_list former;    /* the members of the old cluster, as the new one records them */
 	enum err err;
 };
 
@@ -258,29 +259,13 @@ static enum err survivor_write_backup(const struct replica *replica, struct stor
 	return err == ERR_OK && fsync(fd) != 0 ? err_from_errno(errno) : err;
 }
 
-static enum err survivor_export(struct survivor *survivor)
-{
-	struct replica *replica = survivor->replica;
-	const struct store_options options = {.directory = arena_format(&survivor->arena, "%s/copy", survivor->work),
-	                                      .memory_bytes = replica->options.memory_bytes,
-	                                      .version_max = replica->options.version_max,
-	                                      .law = replica->options.law};
-	struct store *store;
-	TRY(store_open(&options, &store));
-	enum err err = survivor_apply(replica, store, arena_format(&survivor->arena, "%s/checkpoint", survivor->work));
-	if (err == ERR_OK)
-		err = survivor_write_backup(replica, store, survivor->backup);
-	store_close(store);
-	return err == ERR_OK ? file_remove_tree(options.directory) : err;
-}
-
 static struct kv_member survivor_name_of(const struct kv_member *member)
 {
 	return (struct kv_member){.id = member->id, .name = member->name, .peer_urls = ""};
 }
 
 /* The history needs the names of all members, and the new cluster looks out for those that it drops. */
-static enum err survivor_list_former(struct survivor *survivor, struct kv_member_list *ret_former)
+static enum err survivor_list_former(struct survivor *survivor)
 {
 	const struct identity *identity = &survivor->replica->identity;
 	struct kv_member_list present, removed, added = replica_unapplied_members(survivor->replica, &survivor->arena);
@@ -294,17 +279,54 @@ static enum err survivor_list_former(struct survivor *survivor, struct kv_member
 		    it->id != identity->member ? dropped_record(it, identity->cluster) : survivor_name_of(it);
 	for (size_t at = 0; at < added.count; at++)
 		all[count++] = dropped_record(&added.members[at], identity->cluster);
-	*ret_former = (struct kv_member_list){all, count};
+	survivor->former = (struct kv_member_list){all, count};
 	return ERR_OK;
+}
+
+/* Every other machine has lost its membership, so its certificates end like those of a removed member: see
+ * replica/certificates.c. `store` has the whole log applied, so it also knows those that were recorded last. */
+static enum err survivor_end_certificates(struct survivor *survivor, struct store *store)
+{
+	struct kv_member_list present, removed;
+	struct kv_view *view = kv_view_open(store_kv(store));
+	enum err err = kv_members(view, &survivor->arena, &present);
+	if (err == ERR_OK)
+		err = kv_members_removed(view, &survivor->arena, &removed);
+	kv_view_close(view);
+	TRY(err);
+	for (size_t at = 0; at < survivor->former.count; at++) {
+		struct kv_member *former = &survivor->former.members[at];
+		const struct kv_member *row = members_find(present.members, present.count, former->id)
+		                                  ?: members_find(removed.members, removed.count, former->id);
+		if (row != NULL && former->id != survivor->replica->identity.member)
+			former->certificates = row->certificates;
+	}
+	return ERR_OK;
+}
+
+static enum err survivor_export(struct survivor *survivor)
+{
+	struct replica *replica = survivor->replica;
+	const struct store_options options = {.directory = arena_format(&survivor->arena, "%s/copy", survivor->work),
+	                                      .memory_bytes = replica->options.memory_bytes,
+	                                      .version_max = replica->options.version_max,
+	                                      .law = replica->options.law};
+	struct store *store;
+	TRY(store_open(&options, &store));
+	enum err err = survivor_apply(replica, store, arena_format(&survivor->arena, "%s/checkpoint", survivor->work));
+	if (err == ERR_OK)
+		err = survivor_end_certificates(survivor, store);
+	if (err == ERR_OK)
+		err = survivor_write_backup(replica, store, survivor->backup);
+	store_close(store);
+	return err == ERR_OK ? file_remove_tree(options.directory) : err;
 }
 
 static enum err survivor_found(struct survivor *survivor)
 {
 	struct replica *replica = survivor->replica;
-	struct kv_member_list former;
-	TRY(survivor_list_former(survivor, &former));
 	const struct replica_restore restore = {.file = survivor->backup,
-	                                        .former = &former,
+	                                        .former = &survivor->former,
 	                                        .keeps_revisions = replica->driver->recovery.is_complete,
 	                                        .recovers = replica->identity.cluster};
 	struct replica_options options = replica->options;
@@ -335,6 +357,7 @@ static enum err survivor_prepare(struct survivor *survivor)
 {
 	TRY(file_make_directory(survivor->work, 0700));
 	TRY(file_make_directory(survivor->old, 0700));
+	TRY(survivor_list_former(survivor));
 	TRY(survivor_export(survivor));
 	TRY(identity_save(survivor->old, &survivor->replica->identity));
 	return survivor_found(survivor);

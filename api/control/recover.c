@@ -6,6 +6,8 @@
 struct recover_state {
 	struct replica_recovery plan;
 	struct kv_member_list unapplied;
+	uint64_t ended[LIMIT_MEMBERS]; /* the members whose certificates will end */
+	size_t ended_count;
 };
 
 static enum err recover_plan(struct rpc_call *call)
@@ -25,12 +27,16 @@ static enum err recover_plan(struct rpc_call *call)
 		return rpc_explain(call, ERR_CONFLICT, "cannot recover: the cluster has changed in the meantime");
 	plan->is_complete &= !request->rolled_back;
 	state->unapplied = replica_unapplied_members(call->service->replica, &call->arena);
+	for (size_t at = 0; at < status.member_count && state->ended_count < LIMIT_MEMBERS; at++)
+		if (!status.members[at].self &&
+		    !replica_keeps_certificate(call->service->replica, status.members[at].id))
+			state->ended[state->ended_count++] = status.members[at].id;
 	return ERR_OK;
 }
 
 static void recover_planned(struct rpc_call *call, enum err err)
 {
-	const struct recover_state *state = call->state;
+	struct recover_state *state = call->state;
 	const struct replica_recovery *plan = &state->plan;
 	if (err != ERR_OK) {
 		rpc_fail(call, err);
@@ -54,6 +60,8 @@ static void recover_planned(struct rpc_call *call, enum err err)
 	                                                  .was_refused = plan->was_refused,
 	                                                  .n_unapplied = state->unapplied.count,
 	                                                  .unapplied = unapplied,
+	                                                  .n_ends_certificates = state->ended_count,
+	                                                  .ends_certificates = state->ended,
 	                                                  .old_state = (char *)REPLICA_BEFORE_RECOVERY};
 	rpc_reply(call, &response.base);
 }

@@ -10,6 +10,7 @@
 
 #include "base/file.h"
 #include "base/proto.h"
+#include "base/quantity.h"
 #include "base/setting.h"
 #include "base/url.h"
 #include "base/visible.h"
@@ -26,7 +27,7 @@ struct recovery {
 	struct arena *arena;
 	const Etcfs__Control__StatusResponse *before;
 	Etcfs__Control__RecoverResult result;
-	bool was_refused;
+	const Etcfs__Control__RecoverResponse *plan;
 };
 
 static const char *recover_up_since(const Etcfs__Control__StatusResponse *status)
@@ -93,7 +94,7 @@ static void recover_tell_members(struct recovery *recovery)
 
 static void recover_tell_loss(const struct recovery *recovery, bool is_answered)
 {
-	if (recovery->was_refused)
+	if (recovery->plan->was_refused)
 		printf("Another member has refused this one. If 'etcfs recover' was run there, it has newer changes, "
 		       "and you\n"
 		       "should set up this machine again as a new member instead.\n");
@@ -252,8 +253,7 @@ static void recover_tell_ca(const Etcfs__Control__Member *self, struct arena *ar
 	if (urls.count == 0 || url_parse(urls.words[0], "", arena, &url, &ignored) != ERR_OK || !url.tls)
 		return;
 	terminal_print("Run 'etcfs setup' on the machine that has the CA. If that is another one, add\n"
-	               "'--join %s'. The old machines' certificates stay valid until you revoke them\n"
-	               "there; see 'etcfs cert revoke --help'.\n",
+	               "'--join %s'.\n",
 	               url_format(&url, "https", arena));
 }
 
@@ -280,6 +280,23 @@ static void recover_tell_result(const struct recovery *recovery)
 	       "has joined.\n");
 }
 
+static void recover_warn_of_certificate(const struct recovery *recovery, const Etcfs__Control__Member *member)
+{
+	struct setting_list urls = setting_list(member->peer_urls, recovery->arena);
+	struct problem ignored;
+	struct url url;
+	if (member->self || urls.count == 0 ||
+	    url_parse(urls.words[0], "", recovery->arena, &url, &ignored) != ERR_OK || !url.tls)
+		return;
+	for (size_t at = 0; at < recovery->plan->n_ends_certificates; at++)
+		if (recovery->plan->ends_certificates[at] == quantity_id(member->id))
+			return;
+	fflush(stdout);
+	command_warn("the certificate of %s may still be valid, because it is from another CA, is shared, or was never "
+	             "recorded; unless you revoke it, the machine can join again",
+	             visible_string(member->name, recovery->arena));
+}
+
 static enum cli_exit recover_run(struct recovery *recovery, uint64_t last_index)
 {
 	const Etcfs__Control__RecoverRequest request = {.base = PROTO_BASE(etcfs__control__recover_request),
@@ -300,6 +317,8 @@ static enum cli_exit recover_run(struct recovery *recovery, uint64_t last_index)
 	                 response->old_state, recovery->result.cluster_id);
 	if (!recovery->invocation->json)
 		recover_tell_result(recovery);
+	for (size_t at = 0; at < recovery->before->n_members; at++)
+		recover_warn_of_certificate(recovery, recovery->before->members[at]);
 	return EXIT_OK;
 }
 
@@ -321,7 +340,7 @@ static enum cli_exit command_recover(const struct invocation *invocation, struct
 		return status;
 	recover_add_unapplied(&recovery, plan);
 	recovery.result.complete = plan->complete;
-	recovery.was_refused = plan->was_refused;
+	recovery.plan = plan;
 	status = recover_confirm(&recovery);
 	if (status == EXIT_OK && !invocation->dry_run)
 		status = recover_run(&recovery, plan->last_index);
@@ -341,6 +360,7 @@ const struct command cmd_recover = {
     .help = "Makes this member the only voter of a new cluster, which the old members cannot rejoin with\n"
             "their data. Run it on one survivor while etcfsd is running. It shows what may be lost, and asks\n"
             "first. The old state is kept in the data directory, and the mount is mounted again.\n"
+            "The other members' certificates end as after etcfs member remove, so set up their machines again.\n"
             "\n"
             "One of two voters has every acknowledged change, unless its disk was restored from a snapshot.\n"
             "Sync then publishes its waiting edits. Any other survivor may have missed changes, so sync holds\n"

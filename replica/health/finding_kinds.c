@@ -21,7 +21,8 @@ const struct finding_row finding_rows[FINDING_KINDS] = {
     [FINDING_DROPPED_RUNNING] =
         {"dropped_running", "on that machine, stop etcfsd, move /var/lib/etcfs, /etc/etcfsd.conf and "
                             "/etc/etcfs-certificates away, and add it again with 'etcfs setup'; if 'etcfs recover' was "
-                            "run there too, first compare 'etcfs log' on both, and choose the cluster to keep"},
+                            "run there too, first compare 'etcfs log' on both, and choose the cluster to keep; "
+                            "if observers refuse that one, give its members new certificates with 'etcfs cert renew'"},
     [FINDING_QUOTA] = {"quota", "remove files, or raise quota-backend-bytes on all members and reload them"},
     [FINDING_CERTIFICATE_EXPIRY] = {"certificate_expiry",
                                     "run 'etcfs status' on that machine to see which file expires; then run 'etcfs "

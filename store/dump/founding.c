@@ -50,6 +50,9 @@ static void founding_take_member(struct founding *founding, const struct load_op
 	    .client_urls = arena_dup_string(&founding->arena, bytes_of_string(member->client_urls)),
 	    .claim = member->claim,
 	};
+	if (member->certificates != NULL)
+		founding->member.certificates =
+		    arena_dup_string(&founding->arena, bytes_of_string(member->certificates));
 }
 
 static enum err founding_open_database(struct founding *founding)

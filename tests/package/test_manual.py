@@ -131,7 +131,7 @@ def one_machine_of_three_becomes_a_cluster(site):
     site[3].replace()
     said = recover(site[1])
     expect("etcfs setup n2=10.0.0.2:2380\n" in said, f"it says how to add a machine: {said}")
-    expect("'--join https://10.0.0.1:2380'" in said and "etcfs cert revoke" in said, f"also from elsewhere: {said}")
+    expect("'--join https://10.0.0.1:2380'" in said, f"also from elsewhere: {said}")
     said = site[3].run("etcfs cert init --dir spare && etcfs cert user --dir spare bob && "
                        "! etcfs cert revoke --dir spare --publish bob && rm -r spare")
     expect("'listen-client-urls = http://127.0.0.1:2379,https://" in said, f"the advice keeps the local port: {said}")

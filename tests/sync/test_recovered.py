@@ -26,6 +26,11 @@ class _Fleet(ObservedCluster):
     def start(self):
         Cluster.start(self)
 
+    def renew(self, node):
+        """A recovery ends the certificates of the other members."""
+        self.cert("renew", node.name)
+        shutil.copytree(self.certificates / node.name, node.certificates, dirs_exist_ok=True)
+
     def sync(self):
         self.add_profile("web", "/app")
         self.relay = self.add_relay("web")
@@ -69,6 +74,7 @@ def waiting_edits_of_a_pair_are_published_and_holds_stay(_):
         expect("n2" not in left.node.etcfs("rollout", status=None), "rollouts do not wait for the lost member")
 
         lost.node.forget()
+        fleet.renew(lost.node)
         lost.node.options.update(initial_cluster=None, join=left.node.peer_url, listen_peer_urls=lost.node.peer_url)
         lost.node.ensure_running()
         lost.wait_for("app/key", None)
@@ -80,11 +86,15 @@ def an_observer_holds_what_differs_if_both_sides_recover(_):
     with _Fleet(2) as fleet:
         one, other, observer = fleet.sync()
         fleet.relay.stop()
+        serial = other.node.members()[other.node.name]["certificate_serial"].encode()
+        until(lambda: any(serial in file.read_bytes() for file in one.node.data.glob("log/*.log")), ARRIVAL_SECONDS,
+              "the leader has recorded the certificate")
         lose(one.node, other.node)
         recover(one.node)
         one.sh("rm app/key")
         fleet.relay.ensure_running()
         observer.wait_for("app/key", None)
+        until((fleet.relay.data / "published-crl.pem").exists, ARRIVAL_SECONDS, "the relay has saved the list")
         fleet.relay.stop()
         revision = revision_of(one.node)
         one.node.stop()
@@ -93,7 +103,10 @@ def an_observer_holds_what_differs_if_both_sides_recover(_):
         expect(recover(other.node)["complete"], "the other side knows no better")
         while revision_of(other.node) <= revision:
             other.node.etcfs("put", "/app/a", "other")
-        fleet.relay.ensure_running()
+        fleet.relay.ensure_running().wait_logged("the other side's certificate was revoked")
+        other.node.stop()
+        fleet.renew(other.node)
+        other.node.ensure_running()
         _wait_followed(observer, other.node)
         observer.wait_cause("/etc/app/key", RESTORED)
         observer.wait_cause("/etc/app/a", RESTORED)
@@ -132,6 +145,7 @@ def a_member_without_a_quorum_passes_on_a_revocation(_):
         recover(left)
         left.etcfs("del", "/app/key")
         lost.forget()
+        fleet.renew(lost)
         lost.options.update(initial_cluster=None, join=left.peer_url, listen_peer_urls=lost.peer_url)
         fleet.wait_applied(left, lost.ensure_running())
         left.etcfs("member", "promote", lost.name)

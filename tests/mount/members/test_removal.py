@@ -127,6 +127,7 @@ def a_read_only_member_loses_its_certificate_too(site):
 
 @after(a_removed_machine_stays_out)
 def it_outlasts_a_deletion_a_recovery_and_a_restore(site):
+    """The recovery also ends the certificates of the members that it drops. The restore ends none."""
     n1, n2, n3 = site.nodes[:3]
     listed = load(n1 / CRL)
     (n1 / CRL).unlink()
@@ -134,9 +135,14 @@ def it_outlasts_a_deletion_a_recovery_and_a_restore(site):
     n1.etcfs("backup", site.folder / "backup")
     _keep(site, n2, "dropped")
     recovery.lose(n1, n2, n3)
-    recovery.recover(n1)
+    said = n1.etcfs("recover", *recovery.YES)
+    expect("of n2 may still be valid" not in said, said)
     site.wait_refused(n1.wait_ready(), "first")
-    site.ask(n1, "dropped")
+    site.wait_refused(n1, "dropped")
+    sh(f"sed -i /^initial-cluster/d {n2.options['config_file']}")
+    n2.options["join"] = n1.peer_url
+    _expect_refused_join(site, n2)
+    _set_up_again(site, n2).stop()
     _wipe(n1)
     (n1.folder / CERTIFICATES / "published-crl.pem").unlink()
     sh(f"sed -i /^initial-cluster/d {n1.options['config_file']}")
@@ -172,6 +178,17 @@ def a_shared_certificate_stays_valid_with_a_warning(cluster):
     n2.start().wait_ready()
 
 
+@after(a_shared_certificate_stays_valid_with_a_warning)
+def the_survivor_keeps_a_certificate_that_a_dropped_member_has_shared(cluster):
+    n1, n2 = cluster
+    n1.etcfs("member", "promote", "n2")
+    cluster.wait_voters(n1, n2)
+    recovery.lose(n1, n2)
+    expect("certificate of n2 may still be valid" in n1.etcfs("recover", *recovery.YES), "the command warns")
+    n2.forget()
+    n2.start().wait_ready()
+
+
 if __name__ == "__main__":
     run_groups(Group(Site(), a_removed_machine_stays_out, it_comes_back_when_it_is_set_up_again,
                      a_member_that_was_down_learns_of_it_and_loses_its_renewal_too,
@@ -179,5 +196,7 @@ if __name__ == "__main__":
                      a_replacement_from_setup_ends_the_old_certificate, a_read_only_member_loses_its_certificate_too,
                      it_outlasts_a_deletion_a_recovery_and_a_restore),
                Group(ObservedCluster(2), an_observer_refuses_a_removed_machine_as_its_upstream),
-               Group(ObservedCluster(2, starts=False), a_shared_certificate_stays_valid_with_a_warning),
+               Group(ObservedCluster(2, starts=False, election_timeout="1s"),
+                     a_shared_certificate_stays_valid_with_a_warning,
+                     the_survivor_keeps_a_certificate_that_a_dropped_member_has_shared),
                essential=[a_removed_machine_stays_out, it_comes_back_when_it_is_set_up_again])
