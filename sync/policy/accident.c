@@ -103,8 +103,9 @@ static bool accident_yields_to_restore(const struct name *name, const struct cir
 /* A restore changes many files, and one of them is enough to show it. All new changes that could be old are then
  * marked: as restored if the evidence shows a restore and the file is backdated itself, and otherwise as reverted.
  *
- * Some of these files may already have been waiting, for example for a save to end. The holds all begin now, because
- * accident_came_with() goes by that moment, and a deletion would otherwise stay held after its evidence is excused. */
+ * Some of these files may already have been waiting, for example for a save to end. If the evidence can still turn out
+ * to be a revocation, their holds all begin now, so that accident_excuse() releases them together. After a restore they
+ * keep their times, so that a change that already fails the check is not tried with the removal of restored access. */
 static void accident_mark_returns(struct names *names, const struct circumstances *circumstances)
 {
 	enum cause_code found = CAUSE_NONE;
@@ -120,7 +121,7 @@ static void accident_mark_returns(struct names *names, const struct circumstance
 		enum cause_code mark = name->facts.is_backdated ? found : CAUSE_REVERTED;
 		if (mark == CAUSE_RESTORED && accident_yields_to_restore(name, circumstances))
 			name->saved.mark = CAUSE_NONE;
-		if (name->saved.mark == CAUSE_NONE)
+		if (found == CAUSE_REVERTED && name->saved.mark == CAUSE_NONE)
 			name->saved.pending_ms = 0;
 		accident_set(name, mark);
 	}

@@ -18,4 +18,5 @@ tests/sim/sync/sim --seed 31389 # a sudoers file is deleted, another one loses a
 tests/sim/sync/sim --seed 28724 # one file is pulled while the cluster's change of another fails the check
 tests/sim/sync/sim --seed 14294 # a file is created just after the reload that shows another one to be generated
 tests/sim/sync/sim --seed 31470 # all files are replaced by a new one, while another machine edits one of them
+tests/sim/sync/sim --seed 35590 # a restore brings back a sudoers file, while another one fails the check
 exec tests/sim/sync/sim --bugs
