@@ -93,7 +93,8 @@ def files_come_back_from_a_backup_in_one_revision(cluster):
 def a_failed_backup_leaves_the_former_one(cluster):
     n1, folder = cluster[1], cluster.folder / "full"
     folder.mkdir()
-    sh(f"mount -t tmpfs -o size=700k none {folder}")
+    n1.etcfs("backup", cluster.folder / "measured")  # Its size depends on the cases that have run before.
+    sh(f"mount -t tmpfs -o size={(cluster.folder / 'measured').stat().st_size * 3 // 2} none {folder}")
     try:
         save(folder / "b", "precious")
         said = n1.etcfs("backup", folder / "b", status=1)
