@@ -59,12 +59,13 @@ void accounts_remember_files(const struct accounts *accounts, struct names *name
 	}
 }
 
-/* A copy of both files fails one of these tests, whether it preserves their times or not. A power cut can leave the
- * backup empty, which must not be taken as proof that a revoked line had already been removed. */
+/* A copy of both files fails one of these tests, whether it preserves their times or not. That includes a copy of the
+ * very files that were last listed, because a tool always leaves a newer mtime. A power cut can leave the backup empty,
+ * which must not be taken as proof that a revoked line had already been removed. */
 static bool origin_is_by_tool(const struct stat *file, const struct stat *backup, const Sync__AccountFile *before)
 {
 	int64_t written_ns = disk_ns(file->st_mtim), backed_up_ns = disk_ns(backup->st_ctim);
-	return backup->st_size != 0 && backed_up_ns != before->backup_changed_ns && written_ns >= before->modified_ns &&
+	return backup->st_size != 0 && backed_up_ns != before->backup_changed_ns && written_ns > before->modified_ns &&
 	       disk_ns(backup->st_mtim) < backed_up_ns && disk_ns(backup->st_mtim) < written_ns &&
 	       backed_up_ns <= disk_ns(file->st_ctim) &&
 	       written_ns - backed_up_ns < ORIGIN_BACKUP_SECONDS_MAX * (int64_t)CLOCK_NS_PER_S;

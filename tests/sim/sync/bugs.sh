@@ -19,4 +19,5 @@ tests/sim/sync/sim --seed 28724 # one file is pulled while the cluster's change 
 tests/sim/sync/sim --seed 14294 # a file is created just after the reload that shows another one to be generated
 tests/sim/sync/sim --seed 31470 # all files are replaced by a new one, while another machine edits one of them
 tests/sim/sync/sim --seed 35590 # a restore brings back a sudoers file, while another one fails the check
+tests/sim/sync/sim --seed 47840 # /etc is restored just after userdel has kept a deletion from being applied
 exec tests/sim/sync/sim --bugs
