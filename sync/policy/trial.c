@@ -187,6 +187,18 @@ static bool trial_revokes(const struct policy *policy, const struct trial *trial
 	return false;
 }
 
+/* An edit stays in the run without the change if the cluster's version cannot take its place, so any error in it would
+ * look like an old one. Such an edit has to pass the check, unless all it does is take access away. */
+static bool trial_can_compare(const struct trial *trial, const struct names *names)
+{
+	FOR_EACH_NAME(name, names)
+		if (name_is_to_publish(name) && trial_has(trial, name) && name_is_unpublished(name) &&
+		    !trial_is_unpublished(name) && name_exists(name, SIDE_LOCAL) &&
+		    name->decision.removal != REMOVAL_ONLY)
+			return false;
+	return true;
+}
+
 /* Narrows the trial to one change that passes, or to TRIAL_NONE. The next round tries the others again. If the check
  * has timed out, each further run may block the path for a minute, so only revocations are tried. */
 static enum err trial_narrow(const struct policy *policy, const struct checker *checker,
@@ -207,7 +219,8 @@ static enum err trial_narrow(const struct policy *policy, const struct checker *
 			has_baseline = true;
 			TRY(checker->run(checker->argument, trial, &with, problem));
 			if (with.failure == NULL ||
-			    (trial_is_no_worse(&with, &without) && trial_revokes(policy, trial)))
+			    (trial_can_compare(trial, names) && trial_is_no_worse(&with, &without) &&
+			     trial_revokes(policy, trial)))
 				return ERR_OK;
 			if (trial_has_any(trial, names, true))
 				break; /* its deletions may be halves of renames, so they are not tried alone */

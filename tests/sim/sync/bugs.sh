@@ -20,4 +20,5 @@ tests/sim/sync/sim --seed 14294 # a file is created just after the reload that s
 tests/sim/sync/sim --seed 31470 # all files are replaced by a new one, while another machine edits one of them
 tests/sim/sync/sim --seed 35590 # a restore brings back a sudoers file, while another one fails the check
 tests/sim/sync/sim --seed 47840 # /etc is restored just after userdel has kept a deletion from being applied
+tests/sim/sync/sim --seed 33261 # a typo is pushed with a revocation, while the cluster's versions are refused
 exec tests/sim/sync/sim --bugs
