@@ -49,6 +49,26 @@ bool verify_is_baking(const struct policy *policy)
 	       !verification->is_broken;
 }
 
+/* A revert cannot replace a file that has a held local change, or whose previous version has no copy. */
+static bool verify_keeps_failed_change(const struct name *name)
+{
+	return name->saved.tested.is_incoming && name->saved.tested.is_stuck &&
+	       !version_equal(&name->base, &name->saved.tested.old);
+}
+
+/* The failed change may still be in place, or a push or a pull may have replaced all that was reverted. The message
+ * must then not claim that the previous files are back. The code stays the same, because a rollout can take
+ * `test-failing` as an excuse. */
+static struct cause verify_describe_revert(const struct state *state, enum cause_code code, struct arena *arena)
+{
+	const char *failure = state->verification.failure ?: "";
+	if (names_have(&state->names, verify_keeps_failed_change))
+		return (struct cause){code, arena_format(arena, "%s; the last change could not be reverted", failure)};
+	if (!names_have(&state->names, name_is_tested))
+		return (struct cause){code, failure};
+	return cause_with(arena, code, failure);
+}
+
 /*
  * Describes the phase as a cause of the whole path. A new change ends each of these failures, and gets its own test.
  *  - FAILING: the test fails, but it did so before the change too, or there is no change to revert. It is repeated
@@ -59,8 +79,9 @@ bool verify_is_baking(const struct policy *policy)
  *  - SUSPENDED: the previous files fail too, so the test is repeated. Once it passes, the change is tried again, or is
  *    rejected if that was already its second attempt, or if it is an edit that may have killed the service.
  */
-struct cause verify_cause(const struct verification *verification, struct arena *arena)
+struct cause verify_cause(const struct state *state, struct arena *arena)
 {
+	const struct verification *verification = &state->verification;
 	static const char excuse[] =
 	    "; the last change was not reverted, because the test had not passed before it either";
 	enum verify_phase phase = verification->phase;
@@ -70,10 +91,11 @@ struct cause verify_cause(const struct verification *verification, struct arena 
 	if (phase == VERIFY_FAILING)
 		return cause_with(arena, CAUSE_TEST_FAILING, failure,
 		                  verification->was_failing && !verification->precedes_change ? excuse : "");
-	if (phase == VERIFY_REVERTED || phase == VERIFY_REJECTED)
+	if (phase == VERIFY_REJECTED)
 		return cause_with(arena, CAUSE_TEST_REVERTED, failure);
-	if (phase == VERIFY_SUSPENDED)
-		return cause_with(arena, CAUSE_TEST_SUSPENDED, failure);
+	if (phase == VERIFY_REVERTED || phase == VERIFY_SUSPENDED)
+		return verify_describe_revert(
+		    state, phase == VERIFY_REVERTED ? CAUSE_TEST_REVERTED : CAUSE_TEST_SUSPENDED, arena);
 	return cause_of(phase != VERIFY_IDLE ? CAUSE_TESTING : CAUSE_NONE);
 }
 
@@ -164,10 +186,12 @@ static void verify_forget_change(struct names *names)
 		memset(&names->all[at]->saved.tested, 0, sizeof names->all[at]->saved.tested);
 }
 
-/* An edit that has passed during an outage is not the base yet, but it is the version to go back to. */
+/* An edit that has passed during an outage is not the base yet, but it is the version to go back to. That also goes for
+ * an incoming change if the answer to the edit's publication was lost, because no base is known then. */
 static void verify_record(struct name *name, enum side from)
 {
-	bool follows_edit = name->saved.has_passed && from == SIDE_LOCAL;
+	bool follows_edit =
+	    name->saved.has_passed && (from == SIDE_LOCAL || version_equal(&name->base, &VERSION_UNKNOWN));
 	if (!name_is_tested(name)) {
 		name->saved.tested.old = follows_edit ? name->saved.passed : name->base;
 		name->saved.tested.old_revision = follows_edit ? 0 : name->saved.base_revision;
@@ -486,8 +510,7 @@ static void verify_carry_over(const struct policy *policy, struct name *name)
 {
 	const struct version old = name->saved.tested.old;
 	uint64_t old_revision = name->saved.tested.old_revision;
-	bool stays = name->saved.tested.is_incoming && name->saved.tested.is_stuck && !verify_is_stuck(name) &&
-	             !version_equal(&name->base, &old) && verify_is_edit(policy, name);
+	bool stays = verify_keeps_failed_change(name) && !verify_is_stuck(name) && verify_is_edit(policy, name);
 	memset(&name->saved.tested, 0, sizeof name->saved.tested);
 	if (!stays)
 		return;

@@ -69,7 +69,7 @@ bool verify_may_be_standby(const struct state *state);
 /* Whether the last change has passed its test in a stage, and that stage still needs a repeated test to pass. */
 bool verify_is_baking(const struct policy *policy);
 /* No cause: there is nothing to report. */
-struct cause verify_cause(const struct verification *verification, struct arena *arena);
+struct cause verify_cause(const struct state *state, struct arena *arena);
 /* The probe that should be running. `reload_failure` is that of this round, or NULL. */
 struct probe_job verify_next_job(const struct state *state, const char *reload_failure);
 

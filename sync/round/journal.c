@@ -119,8 +119,7 @@ void journal_round(struct journal *journal, const struct round *round)
 	journal_versions(round);
 	for (size_t at = 0; at < reloads->count && round->files == FILES_RELOADED; at++)
 		log_info("sync_reloaded", "path=%s reload=\"%s\"", top, reloads->words[at]);
-	struct cause test =
-	    verify_has_failed(&state->verification) ? verify_cause(&state->verification, &arena) : NO_CAUSE;
+	struct cause test = verify_has_failed(&state->verification) ? verify_cause(state, &arena) : NO_CAUSE;
 	if (round_has_local(round) && journal_remember(&journal->test, test.text))
 		journal_hold(arena_format(&arena, "path=%s", top), test);
 	bool is_brief = round->waits.code == CAUSE_DELETING ||

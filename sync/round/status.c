@@ -83,7 +83,7 @@ struct cause round_summarize(const struct round *round, struct arena *arena)
 	    (round->waits.code != CAUSE_NONE && !verify_has_failed(&state->verification)))
 		return round_cause(round);
 	if (state->verification.phase != VERIFY_IDLE)
-		return verify_cause(&state->verification, arena);
+		return verify_cause(state, arena);
 	if (names_have(&state->names, name_awaits_stage))
 		return (struct cause){CAUSE_AWAITS_STAGE, round->cluster->facts.gate.reason};
 	return NO_CAUSE;

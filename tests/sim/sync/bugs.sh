@@ -21,4 +21,5 @@ tests/sim/sync/sim --seed 31470 # all files are replaced by a new one, while ano
 tests/sim/sync/sim --seed 35590 # a restore brings back a sudoers file, while another one fails the check
 tests/sim/sync/sim --seed 47840 # /etc is restored just after userdel has kept a deletion from being applied
 tests/sim/sync/sim --seed 33261 # a typo is pushed with a revocation, while the cluster's versions are refused
+tests/sim/sync/sim --seed 51143 # a failing change replaces an edit whose publication got no answer
 exec tests/sim/sync/sim --bugs

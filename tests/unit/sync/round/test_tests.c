@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How long a service may take to start after a reboot. */
+/* How long a service may take to start after a reboot, and what is reported after a failed test. */
 #include "tests/unit/unit.h"
+
+#include <string.h>
 
 #include "base/clock.h"
 #include "sync/machine/machine.h"
@@ -63,12 +65,30 @@ static void the_next_change_ends_the_long_wait(void **state)
 	round_fini(&round);
 }
 
+static void a_change_that_is_still_in_place_is_not_called_reverted(void **state)
+{
+	struct round round;
+	reboot(&round, false, (struct verification){.phase = VERIFY_SUSPENDED, .failure = "the test failed"});
+	struct name *name = names_get(&round.state.names, "");
+	name->saved.tested.is_incoming = true;
+	assert_non_null(strstr(verify_cause(&round.state, &round.arena).text, "was reverted"));
+	name->saved.tested.is_stuck = true;
+	name->base = (struct version){.mode = S_IFREG | 0644, .owner = "root:root"};
+	struct cause cause = verify_cause(&round.state, &round.arena);
+	assert_int_equal(cause.code, CAUSE_TEST_SUSPENDED);
+	assert_string_equal(cause.text, "the test failed; the last change could not be reverted");
+	memset(&name->saved.tested, 0, sizeof name->saved.tested); /* as after a push */
+	assert_string_equal(verify_cause(&round.state, &round.arena).text, "the test failed");
+	round_fini(&round);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_change_that_is_baking_outlasts_the_stage_timeout),
 	    cmocka_unit_test(any_other_service_has_a_minute),
 	    cmocka_unit_test(the_next_change_ends_the_long_wait),
+	    cmocka_unit_test(a_change_that_is_still_in_place_is_not_called_reverted),
 	};
 	return UNIT_RUN(tests);
 }
