@@ -190,10 +190,10 @@ def a_relay_serves_an_observer(site):
 def machines_are_added_with_a_ca_outside_the_cluster(site):
     """The pages name the additional options in their text."""
     keeper = site[13]
-    site[1].run(f"scp -r /etc/etcfs-ca {keeper.address}:CA_DIRECTORY")
+    site[1].run(f"scp -r /etc/etcfs-ca {keeper.address}:/etc")
     for page, command, machine, file in ((OBSERVERS, "--observer web", site[14], "etcfs-web.setup"),
-                                         (CLUSTER, "n15=10.0.0.15", site[15], "etcfs-n15.setup")):
-        options = re.search(r"`(--dir CA_DIRECTORY [^`]+)`", page.text)[1]
+                                         (INSTALL, "n15=10.0.0.15", site[15], "etcfs-n15.setup")):
+        options = re.search(r"--(observe|join) [^`\s]+", page.text)[0]
         keeper.run(f"etcfs setup {command} {options} && scp {file} {machine.address}:")
         machine.run(f"etcfs setup {file} && systemctl enable --now etcfsd && ls /etc.d/nginx")
     site[1].run("etcfs member remove n15")
@@ -280,7 +280,7 @@ def users_have_roles(site):
         machine.answer(item.text, [SECRET] * asked)
     make, change = PERMISSIONS.take("Users and roles", "etcfs cert user --admin bob")
     machine.run("etcdctl auth enable")
-    with by_hand(machine, CERTIFICATES.take("Creating certificates by hand")[-1]):
+    with by_hand(machine, CERTIFICATES.take("Creating certificates by hand")[-1].text):
         machine.run(make.text)
         machine.answer(change.text, ["another", "another"])
         machine.run("etcdctl --user root:another auth disable")
