@@ -128,7 +128,8 @@ def a_job_of_cron_runs_on_one_machine(site):
     for number in (1, 2):
         paste(site[number], CRON_READS_COPY)
     for_synced = block(SOFTWARE, "Running a cron job on only one machine", "install")  # as it is: test_sync_long.py
-    paste(site[1], for_synced.replace("/etc/cron.d/", "/etc.d/cron.d/"))
+    # If a real cron started the job first, `--once` would skip the runs below. So the job is due on 30 February.
+    paste(site[1], for_synced.replace("/etc/cron.d/", "/etc.d/cron.d/").replace("* * * * *", "0 0 30 2 *"))
     for machine in (site[1], site[2]):
         wait_for(machine, "cat /etc/cron.d/report", "make-report")
         path, job = machine.run("cat /etc/cron.d/report").splitlines()
