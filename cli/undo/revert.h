@@ -50,7 +50,7 @@ struct revert {
 bool revert_is_attended(const struct revert *revert);
 /* Like restore, an undo leaves leased keys and etcfs's own records alone. */
 bool revert_may_change(const struct revert *revert, const struct net_file *file);
-/* Whether the file is an object of Kubernetes, which an undo of the whole tree leaves alone. */
+/* Whether this is an undo of the whole tree, and the file is a Kubernetes object that it must leave alone. */
 bool revert_leaves_to_kubernetes(const struct revert *revert, const struct net_file *file);
 /* Conflicts are not errors here: they are marked in the files. */
 enum cli_exit revert_plan(struct revert *revert) MUST_USE;

@@ -224,7 +224,8 @@ static struct flock vitals_find_lock(const struct replica *replica, const char *
 	return fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 ? lock : (struct flock){.l_type = -1};
 }
 
-/* COMPAT 0.8.0: its notifier has no deadline, and locks the file from offset 0. */
+/* A notifier's lock starts at an offset that equals its deadline, so a lock that covers the present time is overdue.
+ * COMPAT 0.8.0: that release's notifier has no deadline and locks from offset 0, so such a lock is ignored. */
 static bool vitals_notifier_hangs(const struct replica *replica, struct arena *arena)
 {
 	off_t now_s = (off_t)(clock_steady_ms() / CLOCK_MS_PER_S);

@@ -76,7 +76,7 @@ void roster_step_say(struct roster_step *step, const struct kv_member *fact);
 /* True if the leader has heard recently from a quorum of the voters, both now and after the step. Else ret_why explains
  * it to people. */
 bool roster_is_safe(const struct roster *roster, const struct roster_step *step, char ret_why[ROSTER_WHY_BYTES]);
-/* True if the step changes no vote, or if a quorum of the voters after it has answered the leader since that time. */
+/* True if the step leaves the voters unchanged, or if a quorum of the new voters has answered since `since_ms`. */
 bool roster_is_confirmed(const struct roster *roster, const struct roster_step *step, uint64_t since_ms);
 size_t roster_voters_after(const struct roster *roster, const struct roster_step *step);
 

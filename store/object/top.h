@@ -21,7 +21,7 @@ bool top_is_in_kubernetes(struct bytes key);
  * deleting a range that includes it changes nothing. */
 bool top_changes_compaction_key(const struct kv_txn *txn, bool exists);
 
-/* The directory that has the plans of staged rollouts. */
+/* The directory that contains the rollout plans. */
 #define TOP_PLANS BYTES_LITERAL("/etcfs-rollouts/")
 
 /* The key is at or below a name that etcfs uses for itself. Only root may write there. */
