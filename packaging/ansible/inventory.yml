@@ -2,7 +2,7 @@
 # Three members and one observer that share their nginx configuration. See docs/ansible.md.
 all:
   vars:
-    etcfs_package: /root/etcfs_0.9.0_amd64.deb
+    etcfs_package: /root/etcfs_0.10.0_amd64.deb
     etcfs_first_member: n1
     etcfs_profiles:
       web: [/nginx]

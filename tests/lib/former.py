@@ -12,8 +12,8 @@ from pathlib import Path
 
 from lib.harness import BUILDDIR, Failure, Skip
 
-# 0.8.0. The tests upgrade from this release, and lib/changes.py compares the sources with it.
-NEWEST = "c265d8776fd1b3c39f39c4f9b86e729c5d22ffce"
+# 0.9.0. The tests upgrade from this release, and lib/changes.py compares the sources with it.
+NEWEST = "4f912682fc177cdb4ec6ce4d442b2c7392a8438c"
 SOURCE = Path(__file__).resolve().parents[2]
 GIT = ["git", "-c", "safe.directory=*", "-C", str(SOURCE)]  # The clone may belong to another user.
 PROGRAMS = ("etcfsd", "etcfs")

@@ -26,4 +26,4 @@ etcfs_running_program: >-
   echo "/proc/${child:-$main}/exe")
 
 # The same as RELEASE_OLDEST_PEER in base/release.h.
-etcfs_oldest_peer: 0.8.0
+etcfs_oldest_peer: 0.9.0
