@@ -46,9 +46,6 @@ Peer__Status *replica_own_status(struct replica *replica, struct arena *arena)
 	    .started_ns = replica->started_ns,
 	    .version = (char *)replica->options.version,
 	    .knows = replica_knows(replica),
-	    /* COMPAT 0.8.0: without these two flags, it takes this node for an older release. */
-	    .hears_inquiries = replica->inquiries.heard != NULL,
-	    .knows_digests = true,
 	    .disk_full = atomic_load(&replica->disk_full),
 	    .is_stopping = atomic_load(&replica->is_stopping),
 	    .unheard_voter = replica_unheard_voter(replica, arena),

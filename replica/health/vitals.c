@@ -214,29 +214,27 @@ static uint64_t vitals_erased_before(struct replica *replica)
 	return kv_is_erasing(kv) || raftlog_erasure(replica->log).erased < index ? MAX(index, 1) : index + 1;
 }
 
-/* Finds a lock on the first `size` bytes of a file in the data directory, or anywhere if `size` is 0. Its type is
- * F_UNLCK if there is none, and -1 if there is no such file. */
-static struct flock vitals_find_lock(const struct replica *replica, const char *name, off_t size, struct arena *arena)
+/* Finds a lock on the first `size` bytes of a file in the data directory, or anywhere if `size` is 0. Returns its
+ * type: F_UNLCK if there is none, and -1 if there is no such file. */
+static int vitals_find_lock(const struct replica *replica, const char *name, off_t size, struct arena *arena)
 {
 	struct flock lock = {.l_type = F_WRLCK, .l_len = size};
 	AUTO_FD int fd = open(arena_format(arena, "%s/%s", replica->options.data_directory, name),
 	                      O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	return fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 ? lock : (struct flock){.l_type = -1};
+	return fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 ? lock.l_type : -1;
 }
 
-/* A notifier's lock starts at an offset that equals its deadline, so a lock that covers the present time is overdue.
- * COMPAT 0.8.0: that release's notifier has no deadline and locks from offset 0, so such a lock is ignored. */
+/* A notifier's lock starts at an offset that equals its deadline, so a lock that covers the present time is overdue. */
 static bool vitals_notifier_hangs(const struct replica *replica, struct arena *arena)
 {
 	off_t now_s = (off_t)(clock_steady_ms() / CLOCK_MS_PER_S);
-	const struct flock overdue = vitals_find_lock(replica, VITALS_NOTIFY_RUNNING_FILE, now_s + 1, arena);
-	return overdue.l_type == F_RDLCK && overdue.l_start != 0;
+	return vitals_find_lock(replica, VITALS_NOTIFY_RUNNING_FILE, now_s + 1, arena) == F_RDLCK;
 }
 
 static bool vitals_notify_fails(const struct replica *replica, struct arena *arena)
 {
-	return vitals_find_lock(replica, VITALS_NOTIFY_FILE, 0, arena).l_type == F_RDLCK ||
-	       vitals_find_lock(replica, VITALS_NOTIFY_RUNNING_FILE, 0, arena).l_type == F_UNLCK ||
+	return vitals_find_lock(replica, VITALS_NOTIFY_FILE, 0, arena) == F_RDLCK ||
+	       vitals_find_lock(replica, VITALS_NOTIFY_RUNNING_FILE, 0, arena) == F_UNLCK ||
 	       vitals_notifier_hangs(replica, arena);
 }
 

@@ -65,7 +65,8 @@ static struct outcome lead(struct fixture *f, struct compactor *compactor, uint6
 		kv_result_free(fixture_apply(
 		    f, &(struct kv_command){.kind = KV_COMMAND_COMPACT,
 		                            .caller.kind = compaction.keeps_files ? CALLER_CLIENT : CALLER_ETCFS,
-		                            .compact.revision = compaction.revision}));
+		                            .compact.revision = compaction.revision,
+		                            .compact.forgets = compaction.keeps_files}));
 	struct kv_view *view = kv_view_open(f->kv);
 	assert_int_equal(store_marks(view, compactor->for_observers, &marks), ERR_OK);
 	struct outcome outcome = {kv_view_compacted(view), kv_view_etcd_compacted(view), marks.compacted,
@@ -197,7 +198,7 @@ static void without_a_retention_only_what_a_client_has_compacted_is_shortened(vo
 	struct fixture *f = *state;
 	struct compactor compactor = {.kind = REPLICA_COMPACT_NEVER, .quota_bytes = 1};
 	struct kv_command command = {.kind = KV_COMMAND_COMPACT, .caller.kind = CALLER_CLIENT, .compact.revision = 8};
-	fixture_raise(f, KV_CLUSTER_KEPT);
+	fixture_raise(f, KV_CLUSTER_SAFE);
 	for (int i = 0; i < 20; i++)
 		put_at(f, 0);
 	fixture_reopen(f); /* the history is on disk */
@@ -210,7 +211,7 @@ static void files_keep_a_year_and_everybody_else_a_day(void **state)
 {
 	struct fixture *f = *state;
 	struct compactor compactor = usual(1 << 20);
-	fixture_raise(f, KV_CLUSTER_KEPT);
+	fixture_raise(f, KV_CLUSTER_SAFE);
 	for (uint64_t day = 0; day <= 400; day += 100)
 		put_at(f, day * DAY_MS); /* 2 … 6 */
 	assert_outcome(lead(f, &compactor, 364 * DAY_MS), (struct outcome){-1, 5, 5, REPLICA_HISTORY_AGE});
@@ -222,7 +223,7 @@ static void a_clock_that_is_years_ahead_does_not_age_the_files(void **state)
 {
 	struct fixture *f = *state;
 	struct compactor compactor = usual(1 << 20);
-	fixture_raise(f, KV_CLUSTER_KEPT);
+	fixture_raise(f, KV_CLUSTER_SAFE);
 	for (uint64_t day = 0; day <= 300; day += 100)
 		put_at(f, day * DAY_MS); /* 2 … 5 */
 	struct kv_view *view = kv_view_open(f->kv);
@@ -238,7 +239,7 @@ static void a_clock_that_is_years_ahead_does_not_age_the_files(void **state)
 static void a_jump_between_two_changes_is_no_age(void **state)
 {
 	struct fixture *f = *state;
-	fixture_raise(f, KV_CLUSTER_KEPT);
+	fixture_raise(f, KV_CLUSTER_SAFE);
 	for (uint64_t day = 0; day <= 400; day += 100)
 		put_at(f, day * DAY_MS); /* 2 … 6 */
 	put_at(f, 3000 * DAY_MS);
@@ -263,7 +264,7 @@ static void recent_writes_that_will_not_fit_are_a_threat(void **state)
 {
 	struct fixture *f = *state;
 	struct compactor compactor = usual(100000);
-	fixture_raise(f, KV_CLUSTER_KEPT);
+	fixture_raise(f, KV_CLUSTER_SAFE);
 	f->time_ns = wall_ns(0);
 	assert_false(rewrite(f, &compactor, "/a", 9).is_threatened);
 	assert_true(rewrite(f, &compactor, "/a", 2).is_threatened);
@@ -287,7 +288,7 @@ static void no_limit_shortens_the_retention_even_if_a_client_compacts(void **sta
 {
 	struct fixture *f = *state;
 	struct compactor compactor = usual(1);
-	fixture_raise(f, KV_CLUSTER_KEPT);
+	fixture_raise(f, KV_CLUSTER_SAFE);
 	for (uint64_t hour = 0; hour < 5; hour++)
 		put_at(f, hour * HOUR_MS); /* 2 … 6 */
 	compact_as_client(f, 6);
@@ -303,7 +304,7 @@ static void old_contents_count_once_against_the_size(void **state)
 	struct fixture *f = *state;
 	struct compactor compactor = usual(35000);
 	char *large = memset(arena_zero(&f->arena, 10001, 1), 'x', 10000);
-	fixture_raise(f, KV_CLUSTER_KEPT);
+	fixture_raise(f, KV_CLUSTER_SAFE);
 	f->time_ns = wall_ns(0);
 	for (int i = 0; i < 10; i++)
 		assert_int_equal(fixture_put(f, "/a", large), ERR_OK); /* 2 … 11 */
@@ -321,7 +322,7 @@ static void small_changes_count_too(void **state)
 {
 	struct fixture *f = *state;
 	struct compactor compactor = usual(UINT64_C(10) * METER_CHANGE_BYTES_MIN);
-	fixture_raise(f, KV_CLUSTER_KEPT);
+	fixture_raise(f, KV_CLUSTER_SAFE);
 	for (int i = 0; i < 30; i++)
 		put_at(f, 0); /* 2 … 31 */
 	assert_outcome(lead(f, &compactor, 2 * DAY_MS), (struct outcome){21, 31, 31, REPLICA_HISTORY_SIZE});
@@ -356,7 +357,7 @@ static void twice_the_quota_is_on_top_of_the_history_of_files(void **state)
 {
 	struct fixture *f = *state;
 	struct compactor compactor = usual(1 << 20);
-	fixture_raise(f, KV_CLUSTER_KEPT);
+	fixture_raise(f, KV_CLUSTER_SAFE);
 	for (int i = 0; i < 9; i++)
 		put_at(f, 0); /* 2 … 10 */
 	fixture_reopen(f);    /* the history is on disk */
@@ -391,7 +392,7 @@ static void a_full_history_matters_only_with_files(void **state)
 	struct compactor compactor = usual(UINT64_C(10) * METER_CHANGE_BYTES_MIN);
 	f->law = &law;
 	fixture_reopen(f);
-	fixture_raise(f, KV_CLUSTER_KEPT);
+	fixture_raise(f, KV_CLUSTER_SAFE);
 	f->time_ns = wall_ns(0);
 	assert_true(shortens_no_file(f, &compactor, 300, 2));
 	assert_int_equal(fixture_put(f, "/registry0", "x"), ERR_OK);

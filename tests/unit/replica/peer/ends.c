@@ -112,7 +112,6 @@ void end_open_as(struct end *end, uint64_t id, uint64_t cluster, uint64_t incarn
 	                                    .member = id,
 	                                    .incarnation = incarnation,
 	                                    .election_timeout_ms = end->election_timeout_ms,
-	                                    .knows = end->knows,
 	                                    .release = end->release ?: ETCFS_VERSION,
 	                                    .name = "test",
 	                                    .listen_url = end->url,

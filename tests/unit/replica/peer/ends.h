@@ -33,7 +33,6 @@ struct end {
 	/* Its verdict on others, and the verdicts of others on it. */
 	_Atomic enum transport_verdict verdict;
 	const char *release; /* NULL: this one */
-	uint32_t knows;
 	atomic_uint judged[TRANSPORT_NOT_COVERED + 1];
 	atomic_bool deaf;   /* refuses to hear messages */
 	atomic_bool takes;  /* the frames, so that it is lent threads */

@@ -273,22 +273,6 @@ static bool end_ignores(struct end *end, struct end *peer)
 	return transport_trouble(end->transport, peer->id) == &outage_outdated;
 }
 
-static void end_send_status(struct end *from, struct end *to, const char *release)
-{
-	AUTO_BUFFER struct buffer buffer;
-	buffer_init(&buffer, 4096);
-	Peer__Status status = {.base = PROTO_BASE(peer__status), .version = (char *)release};
-	Peer__Envelope envelope = {.base = PROTO_BASE(peer__envelope),
-	                           .cluster = CLUSTER,
-	                           .from = from->id,
-	                           .to = to->id,
-	                           .body_case = PEER__ENVELOPE__BODY_STATUS,
-	                           .status = &status};
-	assert_int_equal(frame_pack(&envelope, &buffer), ERR_OK);
-	assert_int_equal(transport_send(from->transport, to->id, buffer_bytes(&buffer)), ERR_OK);
-	transport_flush(from->transport);
-}
-
 static void ends_connect(struct end *one, struct end *other)
 {
 	end_open(one, 1);
@@ -300,7 +284,7 @@ static void ends_connect(struct end *one, struct end *other)
 
 static void an_outdated_peer_is_welcomed_and_then_ignored(void **state)
 {
-	static const char *const releases[] = {"0.7.0", "" /* and it knows no cluster version */};
+	static const char *const releases[] = {"0.7.0", "0.8.99", ""};
 	for (size_t at = 0; at < sizeof releases / sizeof *releases; at++) {
 		struct end one = {.verdict = TRANSPORT_TOO_OLD}, older = {.release = releases[at]};
 		ends_connect(&one, &older);
@@ -310,31 +294,6 @@ static void an_outdated_peer_is_welcomed_and_then_ignored(void **state)
 		end_close(&one);
 		end_close(&older);
 	}
-}
-
-/* COMPAT 0.8.0: its hello names no release. */
-static void the_status_decides_if_the_hello_does_not(void **state)
-{
-	struct end one = {0}, other = {.release = "", .knows = 11};
-	ends_connect(&one, &other);
-	assert_int_equal(end_send(&other, &one, 1, 10), ERR_OK);
-	end_send_status(&other, &one, "0.7.0");
-	WAIT_FOR(end_ignores(&one, &other));
-	assert_int_equal(atomic_load(&one.received), 1);
-	end_close(&other);
-	WAIT_FOR(!transport_is_up(one.transport, 2));
-	end_open_as(&other, 2, CLUSTER, 2);
-	transport_start(other.transport);
-	assert_int_equal(transport_peer(other.transport, 1, "one", one.url), ERR_OK);
-	WAIT_FOR(transport_is_up(other.transport, 1));
-	assert_int_equal(end_send(&other, &one, 5, 10), ERR_OK); /* A new connection does not make it current. */
-	end_send_status(&other, &one, RELEASE_OLDEST_PEER);
-	assert_int_equal(end_send(&other, &one, 2, 10), ERR_OK);
-	transport_flush(other.transport);
-	WAIT_FOR(atomic_load(&one.last) == 2);
-	assert_false(atomic_load(&one.disorder) || end_ignores(&one, &other));
-	end_close(&one);
-	end_close(&other);
 }
 
 static void strangers_who_talk_nonsense_are_hung_up_on(void **state)
@@ -587,7 +546,6 @@ int main(void)
 	    cmocka_unit_test(who_cannot_dial_sends_where_it_was_dialled),
 	    cmocka_unit_test(a_node_may_stop_when_it_has_just_connected),
 	    cmocka_unit_test(an_outdated_peer_is_welcomed_and_then_ignored),
-	    cmocka_unit_test(the_status_decides_if_the_hello_does_not),
 	    cmocka_unit_test(strangers_who_talk_nonsense_are_hung_up_on),
 	    cmocka_unit_test(a_long_loan_delays_the_stop_and_nothing_else),
 	    cmocka_unit_test(an_earlier_start_of_a_member_is_refused),
@@ -610,7 +568,6 @@ int main(void)
 	    cmocka_unit_test(who_cannot_dial_sends_where_it_was_dialled),
 	    cmocka_unit_test(a_node_may_stop_when_it_has_just_connected),
 	    cmocka_unit_test(an_outdated_peer_is_welcomed_and_then_ignored),
-	    cmocka_unit_test(the_status_decides_if_the_hello_does_not),
 	    cmocka_unit_test(strangers_who_talk_nonsense_are_hung_up_on),
 	    cmocka_unit_test(an_earlier_start_of_a_member_is_refused),
 	    cmocka_unit_test(who_is_turned_away_is_told_why),
