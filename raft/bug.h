@@ -53,6 +53,7 @@
 	each(READ_UNSETTLED, "a new leader answers with its own commit index before it knows the real one") \
 	each(LEASE_FROM_ACK, "the lease runs from the time of the acknowledgement") \
 	each(LEASE_UNSETTLED, "a new leader has a lease before it has committed anything") \
+	each(ARRIVING_CONFIRMS, "bytes that arrive count as the answer to the latest round") \
 	each(READS_SURVIVE, "reads continue to wait after a change of role") \
 	each(TRANSFER_BY_NEXT, "the target of a transfer counts as complete once everything was sent to it") \
 	each(TRANSFER_STUCK, "a failed transfer never ends")

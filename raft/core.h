@@ -147,6 +147,8 @@ void raft_timer_reset(struct raft *raft);
 void raft_become_follower(struct raft *raft, uint64_t term, uint64_t leader);
 /* Handles the sender of a message as this term's leader. False: this node does not follow it. */
 bool raft_follow(struct raft *raft, const struct raft_message *message);
+/* The leader is alive: for an election timeout, this node neither campaigns nor votes for another one. */
+void raft_stay_loyal(struct raft *raft);
 bool raft_may_campaign(const struct raft *raft);
 void raft_campaign_first(struct raft *raft); /* asks whether it would be elected: thesis §9.6 */
 void raft_campaign(struct raft *raft);
@@ -206,6 +208,7 @@ void raft_on_trimmed(struct raft *raft, const struct raft_event *event);
 void raft_on_read(struct raft *raft, const struct raft_event *event);
 void raft_on_transfer(struct raft *raft, const struct raft_event *event);
 void raft_on_unreachable(struct raft *raft, const struct raft_event *event);
+void raft_on_arriving(struct raft *raft, const struct raft_event *event);
 void raft_on_disk_stalled(struct raft *raft, const struct raft_event *event);
 void raft_on_snapshot_ready(struct raft *raft, const struct raft_event *event);
 void raft_on_snapshot_failed(struct raft *raft, const struct raft_event *event);
@@ -219,6 +222,7 @@ void raft_recv_append(struct raft *raft, const struct raft_message *message);
 void raft_recv_append_reply(struct raft *raft, const struct raft_message *message);
 void raft_recv_heartbeat(struct raft *raft, const struct raft_message *message);
 void raft_recv_heartbeat_reply(struct raft *raft, const struct raft_message *message);
+void raft_recv_receiving(struct raft *raft, const struct raft_message *message);
 void raft_recv_snapshot(struct raft *raft, const struct raft_message *message);
 void raft_recv_repair(struct raft *raft, const struct raft_message *message);
 void raft_recv_read(struct raft *raft, const struct raft_message *message);

@@ -65,6 +65,12 @@ void raft_become_follower(struct raft *raft, uint64_t term, uint64_t leader)
 		raft_say(raft, "follow term=%ju leader=%ju", (uintmax_t)raft->term, (uintmax_t)leader);
 }
 
+void raft_stay_loyal(struct raft *raft)
+{
+	raft_timer_reset(raft);
+	raft->loyal_until_ms = raft->now_ms + raft->options.election_timeout_ms;
+}
+
 bool raft_follow(struct raft *raft, const struct raft_message *message)
 {
 	check(message->term == raft->term);
@@ -74,8 +80,7 @@ bool raft_follow(struct raft *raft, const struct raft_message *message)
 	}
 	if (raft->role != RAFT_FOLLOWER || raft->leader == 0)
 		raft_become_follower(raft, raft->term, message->from);
-	raft_timer_reset(raft);
-	raft->loyal_until_ms = raft->now_ms + raft->options.election_timeout_ms;
+	raft_stay_loyal(raft);
 	return true;
 }
 

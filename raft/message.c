@@ -24,11 +24,12 @@ static const struct {
     [RAFT_READ_REPLY] = {"READ_REPLY", raft_recv_read_reply},
     [RAFT_TIMEOUT_NOW] = {"TIMEOUT_NOW", raft_recv_timeout_now},
     [RAFT_REPAIR] = {"REPAIR", raft_recv_repair},
+    [RAFT_RECEIVING] = {"RECEIVING", raft_recv_receiving},
 };
 
 const char *raft_message_type_name(enum raft_message_type type)
 {
-	return type >= RAFT_PRE_VOTE && type <= RAFT_REPAIR ? raft_message_types[type].name : "UNKNOWN";
+	return type >= RAFT_PRE_VOTE && type <= RAFT_RECEIVING ? raft_message_types[type].name : "UNKNOWN";
 }
 
 static bool raft_config_is_sane(struct bytes payload)
@@ -74,7 +75,7 @@ static bool raft_message_is_from_leader(const struct raft_message *message)
 
 bool raft_message_is_sane(const struct raft *raft, const struct raft_message *message)
 {
-	if (message->type < RAFT_PRE_VOTE || message->type > RAFT_REPAIR)
+	if (message->type < RAFT_PRE_VOTE || message->type > RAFT_RECEIVING)
 		return false;
 	if (message->from == 0 || message->from == raft->options.id || message->to != raft->options.id)
 		return false;

@@ -123,6 +123,7 @@ enum raft_message_type {
 	RAFT_TIMEOUT_NOW, /* thesis §3.10: leadership transfer */
 	/* "my log is damaged: send a snapshot of everything that is committed now"; acknowledges nothing */
 	RAFT_REPAIR,
+	RAFT_RECEIVING, /* "your messages are arriving here, but slowly"; acknowledges nothing */
 };
 
 struct raft_message {
@@ -189,6 +190,9 @@ enum raft_event_type {
 	 * The driver's log is empty and begins after it. */
 	RAFT_EVENT_SNAPSHOT_INSTALLED,
 	RAFT_EVENT_DISK_STALLED, /* the current write has taken longer than an election timeout */
+	/* Bytes from .peer are arriving, and its later messages wait behind them. Step it several times in each
+	 * election timeout while that lasts. */
+	RAFT_EVENT_ARRIVING,
 };
 
 struct raft_event {

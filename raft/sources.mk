@@ -2,6 +2,7 @@
 noinst_LIBRARIES += libraft.a
 RAFT_SOURCES = \
 	raft/bug.h \
+	raft/arriving.c \
 	raft/config.c raft/config.h \
 	raft/core.h \
 	raft/election.c \

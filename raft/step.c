@@ -191,6 +191,7 @@ static void (*const raft_event_handlers[])(struct raft *raft, const struct raft_
     [RAFT_EVENT_SNAPSHOT_FAILED] = raft_on_snapshot_failed,
     [RAFT_EVENT_SNAPSHOT_INSTALLED] = raft_on_snapshot_installed,
     [RAFT_EVENT_DISK_STALLED] = raft_on_disk_stalled,
+    [RAFT_EVENT_ARRIVING] = raft_on_arriving,
 };
 
 void raft_step(struct raft *raft, const struct raft_event *event, struct raft_update *ret_update)

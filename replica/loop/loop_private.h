@@ -109,6 +109,8 @@ struct loop {
 	struct loop_world world;
 	uint64_t now_ns, wake_at_ms, pause_until_ns, review_at_ns;
 	uint64_t gathers_until_ns; /* see pending_gathers_until() */
+	uint64_t backlog_ns;       /* when a link to or from the leader last had a backlog */
+	uint64_t lost_ns;          /* when a message to the leader may last have been lost */
 	uint64_t nonce, next_read_id;
 	uint32_t voters_max;
 	struct random random; /* for the ids of new members */

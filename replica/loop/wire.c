@@ -42,6 +42,10 @@ Peer__Raft *wire_from_message(const struct raft_message *message, const struct e
 	    .n_entries = message->count,
 	    .entries = message->count != 0 ? wire_entries(entries, message->count, arena) : NULL,
 	};
+	if (message->type == RAFT_RECEIVING) {
+		raft->type = RAFT_APPEND_REPLY;
+		raft->reject = true;
+	}
 	return raft;
 }
 
@@ -68,13 +72,21 @@ static enum err wire_to_entries(const Peer__Raft *raft, struct arena *arena, str
 	return ERR_OK;
 }
 
+/* RAFT_RECEIVING travels as a rejection of index 0. No append causes one, because that index always matches, and every
+ * release takes it for a sign of life and nothing more. */
+static enum raft_message_type wire_type(const Peer__Raft *raft)
+{
+	bool is_receiving = raft->type == RAFT_APPEND_REPLY && raft->reject && raft->index == 0;
+	return is_receiving ? RAFT_RECEIVING : (enum raft_message_type)raft->type;
+}
+
 enum err wire_to_message(const Peer__Raft *raft, uint64_t from, uint64_t to, struct arena *arena,
                          struct raft_message *ret_message)
 {
 	if (raft->type < RAFT_PRE_VOTE || raft->type > RAFT_REPAIR)
 		return ERR_PROTOCOL;
 	struct raft_message message = {
-	    .type = (enum raft_message_type)raft->type,
+	    .type = wire_type(raft),
 	    .from = from,
 	    .to = to,
 	    .term = raft->term,

@@ -319,6 +319,12 @@ void fetch_came(struct fetch *fetch, uint64_t from, const Peer__Chunk *chunk, ui
 	fetch_advance(fetch);
 }
 
+void fetch_arriving(struct fetch *fetch, uint64_t from, uint64_t now_ns)
+{
+	if (fetch->state == FETCH_PULLING && from == fetch->from)
+		fetch->heard_ns = fetch->asked_ns = now_ns;
+}
+
 /* ---- requests ---- */
 
 static void fetch_ask_offer(const struct fetch *fetch, struct arena *arena, Peer__Envelope *envelope)

@@ -63,6 +63,9 @@ char *fetch_take(struct fetch *fetch);
 
 void fetch_offered(struct fetch *fetch, uint64_t from, const Peer__SnapshotOffer *offer, uint64_t now_ns);
 void fetch_came(struct fetch *fetch, uint64_t from, const Peer__Chunk *chunk, uint64_t now_ns);
+/* Bytes from that member are arriving slowly. They may be a chunk, so the fetch neither repeats a request nor gives
+ * up. */
+void fetch_arriving(struct fetch *fetch, uint64_t from, uint64_t now_ns);
 /* The next request for fetch->from: the body of *ret_envelope, in the arena. False: there is none now. */
 bool fetch_next(struct fetch *fetch, uint64_t now_ns, struct arena *arena, Peer__Envelope *ret_envelope);
 /* The time at which fetch_next() must be called even if nothing has come. */

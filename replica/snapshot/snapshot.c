@@ -22,7 +22,7 @@
 
 enum { SNAPSHOTS_REVIEW_MS = 5000 };
 
-enum order_kind { ORDER_MAKE, ORDER_FETCH, ORDER_MEND, ORDER_MESSAGE };
+enum order_kind { ORDER_MAKE, ORDER_FETCH, ORDER_MEND, ORDER_ARRIVING, ORDER_MESSAGE };
 
 struct order {
 	struct mailbox_letter link;
@@ -152,6 +152,15 @@ void snapshots_mend(struct snapshots *snapshots, uint64_t from)
 	struct order *order = order_new((struct order){.kind = ORDER_MEND, .peer = from});
 	if (mailbox_post(snapshots->inbox, &order->link) != ERR_OK)
 		order_free(order); /* the caller repeats the request */
+}
+
+void snapshots_arriving(struct snapshots *snapshots, uint64_t from)
+{
+	if (!atomic_load(&snapshots->busy))
+		return;
+	struct order *order = order_new((struct order){.kind = ORDER_ARRIVING, .peer = from});
+	if (mailbox_post(snapshots->inbox, &order->link) != ERR_OK)
+		order_free(order); /* the next one follows soon */
 }
 
 bool snapshots_received(struct snapshots *snapshots, struct arena *arena, Peer__Envelope *envelope)
@@ -338,6 +347,9 @@ static void snapshots_do(struct snapshots *snapshots, struct order *order)
 		break;
 	case ORDER_MEND:
 		snapshots_do_mend(snapshots, order);
+		break;
+	case ORDER_ARRIVING:
+		fetch_arriving(&snapshots->fetch, order->peer, clock_steady_ns());
 		break;
 	case ORDER_MESSAGE:
 		snapshots_do_message(snapshots, order);

@@ -73,6 +73,8 @@ void snapshots_fetch(struct snapshots *snapshots, uint64_t from, uint64_t index,
 /* By the keeper: fetches the present state of that member. The apply role gets it as a job without a letter. */
 void snapshots_mend(struct snapshots *snapshots, uint64_t from);
 
+/* As transport_options.arriving. ON_ANY_THREAD */
+void snapshots_arriving(struct snapshots *snapshots, uint64_t from);
 /* One of the four bodies that concern snapshots. As transport_options.received. ON_ANY_THREAD */
 bool snapshots_received(struct snapshots *snapshots, struct arena *arena, Peer__Envelope *envelope);
 

@@ -36,6 +36,7 @@ SCENARIOS = \
 	tests/scenario/return_leader.txt \
 	tests/scenario/return_longer.txt \
 	tests/scenario/single.txt \
+	tests/scenario/slow_links.txt \
 	tests/scenario/snapshots.txt \
 	tests/scenario/snapshots_beside_reads.txt \
 	tests/scenario/stalls.txt \

@@ -417,6 +417,13 @@ static void command_unreachable(struct world *world, const struct arguments *arg
 	            (struct raft_event){.type = RAFT_EVENT_UNREACHABLE, .peer = argument_number(arguments, 2)});
 }
 
+/* arriving ID PEER: bytes from PEER are arriving slowly */
+static void command_arriving(struct world *world, const struct arguments *arguments)
+{
+	world_event(world, argument_node(world, arguments, 1),
+	            (struct raft_event){.type = RAFT_EVENT_ARRIVING, .peer = argument_number(arguments, 2)});
+}
+
 /* stall ID: the disk stalls */
 static void command_stall(struct world *world, const struct arguments *arguments)
 {
@@ -625,6 +632,7 @@ static const struct {
     {"quorum-read", command_quorum_read},
     {"transfer", command_transfer},
     {"unreachable", command_unreachable},
+    {"arriving", command_arriving},
     {"stall", command_stall},
     {"snapshot", command_snapshot},
     {"fail", command_fail},

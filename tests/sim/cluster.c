@@ -203,6 +203,8 @@ static void cluster_carry(struct cluster *cluster, struct node_message *message,
 static uint64_t cluster_delay_us(const struct cluster *cluster, const struct raft_message *head, struct random *dice)
 {
 	uint64_t us = 20 + cluster->slow_us[head->from][head->to] + random_below(dice, cluster->weather.delay_us_max);
+	if (cluster->backlog_until_us[head->from][head->to] > cluster->now_us)
+		us += cluster->backlog_until_us[head->from][head->to] - cluster->now_us;
 	if (dice_chance(dice, cluster->weather.late_ppm))
 		us += random_below(dice, 10 * CLUSTER_ELECTION_MS * (uint64_t)CLUSTER_MS);
 	return us;
@@ -670,6 +672,10 @@ static void cluster_happen(struct cluster *cluster, struct event *event)
 		break;
 	case CLUSTER_FLAP:
 		cluster->flap(cluster, event->node, event->number);
+		break;
+	case CLUSTER_ARRIVING:
+		cluster_step(cluster, event->node,
+		             (struct raft_event){.type = RAFT_EVENT_ARRIVING, .peer = event->number});
 		break;
 	}
 }

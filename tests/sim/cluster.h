@@ -38,6 +38,7 @@ enum cluster_event {
 	CLUSTER_AMBUSH,
 	CLUSTER_FLAP,
 	CLUSTER_RESUME,
+	CLUSTER_ARRIVING,
 };
 
 /* Moments at which a fault does the most harm. */
@@ -85,9 +86,10 @@ struct cluster {
 	struct node nodes[CHECKER_NODES_MAX + 1];
 	struct machine machines[CHECKER_NODES_MAX + 1];
 	size_t node_count, voter_count;
-	struct random links[CHECKER_NODES_MAX + 1][CHECKER_NODES_MAX + 1]; /* [from][to] */
-	bool cut[CHECKER_NODES_MAX + 1][CHECKER_NODES_MAX + 1];            /* [from][to] */
-	uint32_t slow_us[CHECKER_NODES_MAX + 1][CHECKER_NODES_MAX + 1];    /* [from][to] */
+	struct random links[CHECKER_NODES_MAX + 1][CHECKER_NODES_MAX + 1];       /* [from][to] */
+	bool cut[CHECKER_NODES_MAX + 1][CHECKER_NODES_MAX + 1];                  /* [from][to] */
+	uint32_t slow_us[CHECKER_NODES_MAX + 1][CHECKER_NODES_MAX + 1];          /* [from][to] */
+	uint64_t backlog_until_us[CHECKER_NODES_MAX + 1][CHECKER_NODES_MAX + 1]; /* [from][to] */
 	struct weather weather;
 	struct raft_options options;
 	struct checker *checker;

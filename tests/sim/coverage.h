@@ -45,6 +45,7 @@
 	each(AMBUSH_TRANSFER, "ambushes on a transfer") \
 	each(AMBUSH_TRUNCATED, "ambushes on a truncation") \
 	each(SLOW_LINK, "slow links") \
+	each(BACKLOG, "links that a large message occupies") \
 	each(MODEST, "rejections that say less than they could") \
 	each(DROPPED, "messages dropped") \
 	each(REPEATED, "messages repeated") \

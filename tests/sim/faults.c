@@ -148,6 +148,19 @@ static void faults_slow_link(struct cluster *cluster, uint64_t from, uint64_t to
 	cluster->slow_us[from][to] = (uint32_t)random_below(dice, CLUSTER_ELECTION_MS * CLUSTER_MS);
 }
 
+/* A large message occupies the link, and later ones wait behind it. Its bytes have left the sender, so they keep
+ * arriving even if the sender is cut off or crashes. */
+static void faults_backlog(struct cluster *cluster, uint64_t from, uint64_t to, struct random *dice)
+{
+	uint64_t for_us = random_below(dice, 5 * CLUSTER_ELECTION_MS * (uint64_t)CLUSTER_MS);
+	if (from == to)
+		return;
+	coverage_add(COVERAGE_BACKLOG);
+	cluster->backlog_until_us[from][to] = cluster->now_us + for_us;
+	for (uint64_t in_us = 0; in_us < for_us; in_us += CLUSTER_HEARTBEAT_MS * (uint64_t)CLUSTER_MS)
+		cluster_plan_key(cluster, CLUSTER_ARRIVING, to, in_us, from);
+}
+
 static void faults_flap_begin(struct cluster *cluster, uint64_t a, uint64_t b, struct random *dice)
 {
 	uint64_t flaps = 2 * (1 + random_below(dice, FAULTS_FLAPS_MAX / 2)), in_us = 0;
@@ -375,7 +388,7 @@ static void faults_dispatch(struct cluster *cluster, enum fault fault, struct ai
 		faults_bridge(cluster, aim.a, aim.b);
 		break;
 	case FAULT_SLOW_LINK:
-		faults_slow_link(cluster, aim.a, aim.b, dice);
+		(dice_chance(dice, 500000) ? faults_slow_link : faults_backlog)(cluster, aim.a, aim.b, dice);
 		break;
 	case FAULT_FLAP:
 		faults_flap_begin(cluster, aim.target, aim.a, dice);
@@ -465,8 +478,11 @@ static void faults_ambush_elected(struct cluster *cluster, uint64_t leader, stru
 
 static void faults_ambush_rout(struct cluster *cluster, uint64_t leader, uint64_t lapsed, struct random *dice)
 {
+	bool has_backlog = dice_chance(dice, 200000);
 	faults_isolate(cluster, leader);
 	for (uint64_t id = 1; id <= cluster->node_count; id++) {
+		if (has_backlog)
+			faults_backlog(cluster, id, leader, dice);
 		if (id == leader || id == lapsed || dice_chance(dice, 200000))
 			continue;
 		cluster_crash(cluster, id, CLUSTER_INTACT);

@@ -19,6 +19,7 @@
 	each(DROPPED, "frames dropped") \
 	each(REPEATED, "frames repeated") \
 	each(LATE, "frames late") \
+	each(LARGE, "frames that occupy a slow link") \
 	each(REFUSED, "frames refused by a full queue") \
 	each(BOOT, "boots") \
 	each(CRASH, "crashes") \

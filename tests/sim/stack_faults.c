@@ -6,6 +6,7 @@
 #include <stddef.h>
 
 #include "base/check.h"
+#include "replica/private.h"
 #include "tests/sim/stack_accounts.h"
 #include "tests/sim/stack_checker.h"
 #include "tests/sim/stack_cross.h"
@@ -21,6 +22,7 @@ enum {
 	STORM_US = 10 * WORLD_S, /* duration of the faults */
 	CALM_US = 40 * WORLD_S,  /* all nodes must reach the same state within this time */
 	CLIENT_US = 50 * WORLD_MS,
+	SLOW_SEEDS = 4, /* One seed in this many has slow links. */
 };
 
 enum fault {
@@ -48,7 +50,8 @@ enum fault {
 
 static struct {
 	bool enabled[FAULT_COUNT];
-	uint64_t between_us, client_us;
+	uint64_t between_us;
+	uint64_t client_us; /* 0: the clients have stopped */
 	bool calm;
 } plan;
 
@@ -279,6 +282,8 @@ static void faults_on_fault(const struct event *event)
 static void faults_on_client(const struct event *event)
 {
 	(void)event;
+	if (plan.client_us == 0)
+		return;
 	unsigned leader = checker_leader();
 	history_call(leader != 0 && world_chance(400000) ? leader : faults_pick());
 	world_plan(WORLD_CLIENT, 0, world_below(plan.client_us), 0, NULL);
@@ -344,6 +349,33 @@ static bool faults_all_alike(void)
 	return history_waiting() == 0 && checker_leader() != 0;
 }
 
+static uint64_t faults_term(void)
+{
+	return checker_leader() != 0 ? atomic_load(&machine_at(checker_leader())->replica->shown.term) : 0;
+}
+
+/* A write takes several election timeouts to cross each link. It must cause no election, and cross no link twice. */
+static void faults_check_slow_links(void)
+{
+	unsigned node = faults_pick();
+	world_say(0, "slow links");
+	plan.client_us = 0;
+	/* As in a stream, no frame overtakes another from now on. That would be a reason to send entries again. */
+	network_weather()->delay_us_max = 0;
+	world_run(world_now_us() + WORLD_S, NULL);
+	uint64_t term = faults_term(), deadline_us = world_now_us() + CALM_US;
+	network_take_large_max();
+	network_weather()->large_ppm = 1000000;
+	network_weather()->large_us = 3 * machine_plan()->election_ms * (uint64_t)WORLD_MS;
+	history_probe(machine_is_up(node) ? node : checker_leader());
+	if (!world_run(deadline_us, faults_all_alike) || history_probes_failed() != 0)
+		world_fail("a call fails on slow links");
+	if (faults_term() != term)
+		world_fail("a write on slow links causes an election");
+	if (network_take_large_max() > 1)
+		world_fail("a write is sent over a slow link repeatedly");
+}
+
 static void faults_check_calm(void)
 {
 	uint64_t deadline_us = world_now_us() + CALM_US;
@@ -401,6 +433,10 @@ uint64_t faults_run_stack(uint64_t seed)
 	faults_plan(&machines);
 	machine_begin(&machines);
 	network_begin();
+	if (seed % SLOW_SEEDS == 0) {
+		network_weather()->large_ppm = 20000;
+		network_weather()->large_us = world_below(3 * machines.election_ms * (uint64_t)WORLD_MS);
+	}
 	checker_begin();
 	history_begin();
 	cross_begin();
@@ -420,6 +456,8 @@ uint64_t faults_run_stack(uint64_t seed)
 	world_plan(WORLD_FAULT, 0, 2 * WORLD_S, 0, NULL);
 	world_run(2 * WORLD_S + STORM_US, NULL);
 	faults_check_calm();
+	if (seed % SLOW_SEEDS == 0)
+		faults_check_slow_links();
 	uint64_t hash = world_trace_hash();
 	machine_end();
 	network_end();

@@ -3,10 +3,12 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
+#include "base/proto.h"
 #include "replica/peer/peer_client.h"
 #include "replica/private.h"
 #include "tests/sim/stack_checker.h"
@@ -33,6 +35,7 @@ struct transport {
 struct frame {
 	unsigned from;
 	bool is_forged;
+	bool is_partial; /* Only some bytes of a large frame arrive, so there is no content. */
 	struct bytes content;
 	uint8_t data[];
 };
@@ -40,6 +43,10 @@ struct frame {
 static struct {
 	struct weather weather;
 	bool cut[WORLD_NODES_MAX + 1][WORLD_NODES_MAX + 1]; /* [from][to] */
+	struct lane {
+		uint64_t backlog_until_us;
+		unsigned large_frames;
+	} lanes[WORLD_NODES_MAX + 1][WORLD_NODES_MAX + 1]; /* [from][to] */
 	struct transport *transports[WORLD_NODES_MAX + 1];
 } network;
 
@@ -63,6 +70,18 @@ bool network_is_cut(unsigned from, unsigned to)
 void network_heal(void)
 {
 	memset(network.cut, 0, sizeof network.cut);
+}
+
+unsigned network_take_large_max(void)
+{
+	unsigned most = 0;
+	for (unsigned from = 1; from <= WORLD_NODES_MAX; from++) {
+		for (unsigned to = 1; to <= WORLD_NODES_MAX; to++) {
+			most = MAX(most, network.lanes[from][to].large_frames);
+			network.lanes[from][to].large_frames = 0;
+		}
+	}
+	return most;
 }
 
 static void network_drop(struct event *event, void *argument)
@@ -136,7 +155,7 @@ void network_flush_later(unsigned node)
 
 /* ---- frames ---- */
 
-static struct frame *network_carry(unsigned from, unsigned to, struct bytes content);
+static struct frame *network_carry(unsigned from, unsigned to, struct bytes content, uint64_t backlog_us);
 
 /* incarnation: that of the node that asks. The answer returns it, because a connection does not survive a restart of
  * the node that dialled it. */
@@ -160,7 +179,7 @@ static void network_say_hello(struct transport *transport, unsigned to, uint32_t
 	enum err err = frame_pack(&envelope, &buffer);
 	check(err == ERR_OK);
 	if (!network.cut[transport->node][to])
-		network_carry(transport->node, to, buffer_bytes(&buffer));
+		network_carry(transport->node, to, buffer_bytes(&buffer), 0);
 }
 
 static void network_heed_hello(struct transport *transport, const Peer__Hello *hello)
@@ -217,7 +236,10 @@ static void network_on_frame(const struct event *event)
 	if (transport != NULL && transport->hears && machine_is_up(node) && network_is_wanted(frame, node)) {
 		counters_add(frame->is_forged ? COUNTER_FORGED : COUNTER_DELIVERED);
 		world_enter(node);
-		network_arrive(frame, transport);
+		if (frame->is_partial)
+			transport->options.arriving(transport->options.argument, machine_at(frame->from)->member);
+		else
+			network_arrive(frame, transport);
 		world_leave();
 	}
 	free(frame);
@@ -235,11 +257,63 @@ static void network_on_unreachable(const struct event *event)
 	world_leave();
 }
 
-static struct frame *network_carry(unsigned from, unsigned to, struct bytes content)
+/* In the arena. NULL: it is not a frame. */
+static Peer__Envelope *network_unpack(struct bytes frame, struct arena *arena)
+{
+	struct bytes body = BYTES_NONE;
+	size_t size = 0;
+	Peer__Envelope *envelope = NULL;
+	return frame_split(frame, &body, &size) == ERR_OK && frame_unpack(body, arena, &envelope) == ERR_OK ? envelope
+	                                                                                                    : NULL;
+}
+
+static bool network_is_txn(ProtobufCBinaryData command)
+{
+	struct kv_origin origin;
+	return kv_command_origin(proto_bytes(command), &origin) == ERR_OK && origin.kind == KV_COMMAND_TXN;
+}
+
+static bool network_has_txn(struct bytes frame)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const Peer__Envelope *envelope = network_unpack(frame, &arena);
+	if (envelope != NULL && envelope->body_case == PEER__ENVELOPE__BODY_FORWARD)
+		return network_is_txn(envelope->forward->command);
+	if (envelope == NULL || envelope->body_case != PEER__ENVELOPE__BODY_RAFT)
+		return false;
+	for (size_t i = 0; i < envelope->raft->n_entries; i++)
+		if (envelope->raft->entries[i]->kind == RAFT_ENTRY_COMMAND &&
+		    network_is_txn(envelope->raft->entries[i]->payload))
+			return true;
+	return false;
+}
+
+/* Returns how long the frame waits for a slow link, and occupies it. Frames leave a backlog in their order. */
+static uint64_t network_occupy(unsigned from, unsigned to, struct bytes content)
+{
+	const struct weather *weather = &network.weather;
+	struct lane *lane = &network.lanes[from][to];
+	uint64_t now_us = world_now_us(),
+	         us = lane->backlog_until_us >= now_us ? lane->backlog_until_us - now_us + 1 : 0;
+	if (weather->large_ppm != 0 && world_chance(weather->large_ppm) && network_has_txn(content)) {
+		uint64_t step_us = machine_plan()->election_ms * (uint64_t)WORLD_MS / TRANSPORT_ARRIVALS;
+		counters_add(COUNTER_LARGE);
+		lane->large_frames++;
+		for (uint64_t in_us = step_us; in_us < weather->large_us; in_us += step_us)
+			world_plan(WORLD_FRAME, to, us + in_us, 0,
+			           memory_dup(&(struct frame){.from = from, .is_partial = true}, sizeof(struct frame)));
+		us += weather->large_us;
+	}
+	if (us != 0)
+		lane->backlog_until_us = now_us + us;
+	return us;
+}
+
+static struct frame *network_carry(unsigned from, unsigned to, struct bytes content, uint64_t backlog_us)
 {
 	struct frame *frame = memory_new(sizeof *frame + content.size);
 	const struct weather *weather = &network.weather;
-	uint64_t us = 20 + world_below(weather->delay_us_max);
+	uint64_t us = backlog_us ?: 20 + world_below(weather->delay_us_max);
 	if (world_chance(weather->late_ppm)) {
 		us += world_below(weather->late_us_max);
 		counters_add(COUNTER_LATE);
@@ -254,7 +328,7 @@ static struct frame *network_carry(unsigned from, unsigned to, struct bytes cont
 void network_forge(unsigned from, unsigned to, struct bytes content)
 {
 	if (!network.cut[from][to])
-		network_carry(from, to, content)->is_forged = true;
+		network_carry(from, to, content, 0)->is_forged = true;
 }
 
 /* ---- in place of replica/peer/transport.h ---- */
@@ -317,11 +391,9 @@ void transport_close(struct transport *transport)
 static bool network_is_append(struct bytes frame)
 {
 	AUTO_ARENA struct arena arena = {0};
-	struct bytes body = BYTES_NONE;
-	size_t size = 0;
-	Peer__Envelope *envelope = NULL;
-	return frame_split(frame, &body, &size) == ERR_OK && frame_unpack(body, &arena, &envelope) == ERR_OK &&
-	       envelope->body_case == PEER__ENVELOPE__BODY_RAFT && envelope->raft->type == RAFT_APPEND;
+	const Peer__Envelope *envelope = network_unpack(frame, &arena);
+	return envelope != NULL && envelope->body_case == PEER__ENVELOPE__BODY_RAFT &&
+	       envelope->raft->type == RAFT_APPEND;
 }
 
 enum err transport_send(struct transport *transport, uint64_t peer, struct bytes frame)
@@ -342,9 +414,9 @@ enum err transport_send(struct transport *transport, uint64_t peer, struct bytes
 	}
 	if (may_be_repeated && world_chance(weather->repeat_ppm)) {
 		counters_add(COUNTER_REPEATED);
-		network_carry(from, to, frame);
+		network_carry(from, to, frame, 0);
 	}
-	network_carry(from, to, frame);
+	network_carry(from, to, frame, network_occupy(from, to, frame));
 	return ERR_OK;
 }
 

@@ -13,6 +13,10 @@
 struct weather {
 	uint32_t drop_ppm, repeat_ppm, late_ppm, refuse_ppm;
 	uint64_t delay_us_max, late_us_max;
+	/* Slow links: with this chance, a frame with a transaction is large, and takes that long to send. Later frames
+	 * wait behind it. */
+	uint32_t large_ppm;
+	uint64_t large_us;
 };
 
 void network_begin(void);
@@ -21,6 +25,8 @@ struct weather *network_weather(void);
 void network_cut(unsigned from, unsigned to);
 bool network_is_cut(unsigned from, unsigned to);
 void network_heal(void);
+/* The most large frames that one link has carried since the last call. */
+unsigned network_take_large_max(void);
 /* Loses the frames that the node has sent and that are under way. */
 void network_silence(unsigned from);
 /* The node is down: it neither sends nor receives. */

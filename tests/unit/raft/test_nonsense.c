@@ -71,7 +71,7 @@ static void fuzz_message(struct fuzz *fuzz)
 	struct node_entry entries[4] = {0};
 	struct node_message message = {.entries = entries};
 	struct raft_message *head = &message.head;
-	head->type = (enum raft_message_type)random_below(&fuzz->random, RAFT_REPAIR + 2);
+	head->type = (enum raft_message_type)random_below(&fuzz->random, RAFT_RECEIVING + 2);
 	head->from = random_below(&fuzz->random, 6);
 	head->to = random_below(&fuzz->random, 20) != 0 ? 1 : fuzz_number(fuzz);
 	head->term = random_below(&fuzz->random, 2) != 0 ? fuzz->node.update.term : fuzz_number(fuzz);

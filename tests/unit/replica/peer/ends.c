@@ -58,6 +58,11 @@ static void end_delivered(void *argument, enum transport_loan loan)
 		poll(NULL, 0, LOOK_MS);
 }
 
+static void end_arriving(void *argument, uint64_t peer)
+{
+	/* No test here has a slow link. tests/mount/failures/test_slow_links.py has real ones. */
+}
+
 static void end_unreachable(void *argument, uint64_t peer)
 {
 	struct end *end = argument;
@@ -118,6 +123,7 @@ void end_open_as(struct end *end, uint64_t id, uint64_t cluster, uint64_t incarn
 	                                    .security = security_of(files, !end->only_tls),
 	                                    .received = end_received,
 	                                    .delivered = end_delivered,
+	                                    .arriving = end_arriving,
 	                                    .lost = end_unreachable,
 	                                    .directory = 1000 + id,
 	                                    .is_fresh = end_is_fresh,
