@@ -140,6 +140,8 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/health/test_outdated.py \
 	tests/mount/members/test_learners.py \
 	tests/mount/members/test_renewal.py \
+	tests/mount/members/test_returning.py \
+	tests/mount/failures/test_slow_links.py \
 	tests/mount/observers/test_census_limits.py \
 	tests/mount/observers/test_census_refused.py \
 	tests/mount/observers/test_clients.py \
@@ -171,6 +173,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/files/test_cache_faults.py \
 	tests/mount/files/test_model.py \
 	tests/mount/members/test_recover_long.py \
+	tests/mount/members/test_returning_long.py \
 	tests/mount/observers/test_census_long.py \
 	tests/mount/observers/test_growth.py \
 	tests/mount/observers/test_life_cycle.py \
@@ -227,6 +230,7 @@ EXTRA_DIST += \
 	tests/mount/events/watchers/viper_watch.go \
 	tests/mount/events/watchers/watchdog_watch.py \
 	tests/mount/failures/networked.py \
+	tests/mount/members/histories.py \
 	tests/mount/failures/pause.py \
 	tests/mount/failures/register.py \
 	tests/mount/files/owned.py \

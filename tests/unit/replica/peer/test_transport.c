@@ -218,6 +218,22 @@ static void who_has_started_elsewhere_is_dialled_anew(void **state)
 	end_close(&after);
 }
 
+static void a_peer_that_is_not_known_yet_is_answered(void **state)
+{
+	struct end one = {0}, newcomer = {0};
+	end_open(&one, 1);
+	end_open(&newcomer, 2);
+	assert_int_equal(end_send(&one, &newcomer, 1, 10), ERR_UNREACHABLE);
+	assert_int_equal(transport_peer(newcomer.transport, 1, "one", one.url), ERR_OK);
+	WAIT_FOR(transport_is_up(newcomer.transport, 1));
+	assert_true(transport_reaches(one.transport, 2));
+	assert_int_equal(end_send(&one, &newcomer, 1, 10), ERR_OK);
+	transport_flush(one.transport);
+	WAIT_FOR(atomic_load(&newcomer.received) == 1);
+	end_close(&one);
+	end_close(&newcomer);
+}
+
 /* As if a firewall allowed a member to answer, but not to connect: the other's connection carries both directions. */
 static void who_cannot_dial_sends_where_it_was_dialled(void **state)
 {
@@ -544,6 +560,7 @@ int main(void)
 	    cmocka_unit_test(a_full_queue_drops_and_never_blocks),
 	    cmocka_unit_test(who_has_started_elsewhere_is_dialled_anew),
 	    cmocka_unit_test(who_cannot_dial_sends_where_it_was_dialled),
+	    cmocka_unit_test(a_peer_that_is_not_known_yet_is_answered),
 	    cmocka_unit_test(a_node_may_stop_when_it_has_just_connected),
 	    cmocka_unit_test(an_outdated_peer_is_welcomed_and_then_ignored),
 	    cmocka_unit_test(strangers_who_talk_nonsense_are_hung_up_on),
@@ -566,6 +583,7 @@ int main(void)
 	    cmocka_unit_test(a_peer_that_goes_in_the_middle_of_a_send_is_dialled_again),
 	    cmocka_unit_test(who_has_started_elsewhere_is_dialled_anew),
 	    cmocka_unit_test(who_cannot_dial_sends_where_it_was_dialled),
+	    cmocka_unit_test(a_peer_that_is_not_known_yet_is_answered),
 	    cmocka_unit_test(a_node_may_stop_when_it_has_just_connected),
 	    cmocka_unit_test(an_outdated_peer_is_welcomed_and_then_ignored),
 	    cmocka_unit_test(strangers_who_talk_nonsense_are_hung_up_on),
