@@ -17,12 +17,16 @@
 #include "tests/sim/stack_members.h"
 #include "tests/sim/stack_network.h"
 #include "tests/sim/stack_reads.h"
+#include "tests/sim/stack_state.h"
 
 enum {
 	STORM_US = 10 * WORLD_S, /* duration of the faults */
 	CALM_US = 40 * WORLD_S,  /* all nodes must reach the same state within this time */
 	CLIENT_US = 50 * WORLD_MS,
-	SLOW_SEEDS = 4, /* One seed in this many has slow links. */
+	/* Of this many seeds, one has slow links, and another one ends with a power cut. */
+	SEED_KINDS = 4,
+	/* The commit file is synced within a tenth of a second, but only after five if the disk has been full. */
+	DURABLE_US = 6 * WORLD_S,
 };
 
 enum fault {
@@ -354,13 +358,20 @@ static uint64_t faults_term(void)
 	return checker_leader() != 0 ? atomic_load(&machine_at(checker_leader())->replica->shown.term) : 0;
 }
 
+/* The leader raises the version past such a program as soon as it misses its status, which a slow link delays. */
+static bool faults_has_old_program(void)
+{
+	return kv_cluster_version(replica_kv(machine_at(checker_leader())->replica)) < KV_CLUSTER_LEAST;
+}
+
 /* A write takes several election timeouts to cross each link. It must cause no election, and cross no link twice. */
 static void faults_check_slow_links(void)
 {
 	unsigned node = faults_pick();
 	world_say(0, "slow links");
 	plan.client_us = 0;
-	/* As in a stream, no frame overtakes another from now on. That would be a reason to send entries again. */
+	/* As in a stream, no frame is late or overtakes another from now on. Either can make a leader send more entries. */
+	network_silence(0);
 	network_weather()->delay_us_max = 0;
 	world_run(world_now_us() + WORLD_S, NULL);
 	uint64_t term = faults_term(), deadline_us = world_now_us() + CALM_US;
@@ -374,6 +385,20 @@ static void faults_check_slow_links(void)
 		world_fail("a write on slow links causes an election");
 	if (network_take_large_max() > 1)
 		world_fail("a write is sent over a slow link repeatedly");
+}
+
+/* During the faults, a power cut may lose whatever no sync has covered. That excuses a node that never syncs, so here
+ * everything above some age must survive. */
+static void faults_check_power_cut(void)
+{
+	unsigned node = checker_leader();
+	uint64_t served = state_served(node);
+	world_run(world_now_us() + DURABLE_US, NULL);
+	state_synced(node, served);
+	machine_crash(node, MEMORY_LOST);
+	machine_boot(node);
+	if (!world_run(world_now_us() + CALM_US, faults_all_up))
+		world_fail("the cluster has not recovered from a power cut: %s", faults_what_is_missing());
 }
 
 static void faults_check_calm(void)
@@ -433,7 +458,7 @@ uint64_t faults_run_stack(uint64_t seed)
 	faults_plan(&machines);
 	machine_begin(&machines);
 	network_begin();
-	if (seed % SLOW_SEEDS == 0) {
+	if (seed % SEED_KINDS == 0) {
 		network_weather()->large_ppm = 20000;
 		network_weather()->large_us = world_below(3 * machines.election_ms * (uint64_t)WORLD_MS);
 	}
@@ -456,8 +481,10 @@ uint64_t faults_run_stack(uint64_t seed)
 	world_plan(WORLD_FAULT, 0, 2 * WORLD_S, 0, NULL);
 	world_run(2 * WORLD_S + STORM_US, NULL);
 	faults_check_calm();
-	if (seed % SLOW_SEEDS == 0)
+	if (seed % SEED_KINDS == 0 && !faults_has_old_program())
 		faults_check_slow_links();
+	if (seed % SEED_KINDS == 1)
+		faults_check_power_cut();
 	uint64_t hash = world_trace_hash();
 	machine_end();
 	network_end();

@@ -299,6 +299,7 @@ static uint64_t network_occupy(unsigned from, unsigned to, struct bytes content)
 		uint64_t step_us = machine_plan()->election_ms * (uint64_t)WORLD_MS / TRANSPORT_ARRIVALS;
 		counters_add(COUNTER_LARGE);
 		lane->large_frames++;
+		world_say(from, "a large frame occupies the link to n%u", to);
 		for (uint64_t in_us = step_us; in_us < weather->large_us; in_us += step_us)
 			world_plan(WORLD_FRAME, to, us + in_us, 0,
 			           memory_dup(&(struct frame){.from = from, .is_partial = true}, sizeof(struct frame)));

@@ -3,7 +3,8 @@
  * The rules for state machines, checked like those of stack_checker.h. A node applies committed entries one by one, and
  * never goes back. Nodes that have applied the same index have the same checksum. A crash does not take a node back
  * either: if the node was killed, it shows again what it had shown, before it hears from any other node. After a power
- * cut, it shows at least what it had shown at the last sync of the commit file.
+ * cut, it shows at least what it had shown at the last sync of the commit file. On a healthy disk, that is all
+ * but the last moments (faults_check_power_cut()).
  */
 #pragma once
 
