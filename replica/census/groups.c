@@ -47,7 +47,7 @@ static struct groups groups_of(const struct census *census, struct arena *arena)
 	struct census_walk walk;
 	census_walk_begin(census, 0, &walk);
 	for (struct census_report report; census_walk_next(&walk, &report);) {
-		if (report.is_forgotten || report.is_hidden)
+		if (report.is_forgotten)
 			continue;
 		uint64_t hash = census_hash(census, &(struct census_key){report.key.profile, report.zone, 0});
 		struct census_group *group = map_find(&by_name, hash), one = group_of(&report);

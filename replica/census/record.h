@@ -78,7 +78,6 @@ struct census_report {
 	bool is_relay;
 	bool is_overflow;  /* it is no observer, but stands for those of the profile that a full table has refused */
 	bool is_forgotten; /* a tombstone: it keeps older reports of the observer out */
-	bool is_hidden;    /* see invariant 4 of the table; not encoded, because each table decides for itself */
 	uint64_t run, sequence; /* a random number of its start, and the number of the report in that run */
 	unsigned flags;
 	int64_t revision;

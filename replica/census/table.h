@@ -7,8 +7,8 @@
  *     new data directory or profile, or to make room. One that is forgotten stays as a tombstone.
  *  2. Only the largest profile makes room, so no profile can push a smaller one out.
  *  3. An observer that finds no room leaves an overflow record of its profile, which stays as long as it would have.
- *  4. With census_set_keeps_missing(), a permanent observer stays until a new one has replaced it. After the time to
- *     live it is hidden, except while most of the permanent observers in its profile are gone, hidden ones included.
+ *  4. With census_set_keeps_missing(), the time to live applies only to ephemeral observers. A permanent one stays
+ *     until census_forget(), because its machine may still be running with files that were revoked since.
  *  5. Of two runs with the same key, the one that started later owns the record. The earlier one has normally ended.
  *     If it has not, the data directory was copied, and census_take_displaced() lets that run find out.
  */
@@ -17,7 +17,7 @@
 #include "replica/census/record.h"
 
 enum {
-	CENSUS_PROFILES_MAX = 8192,  /* twice those of a cluster: observers of removed ones count for a while */
+	CENSUS_PROFILES_MAX = 8192,  /* twice those of a cluster: observers of removed ones still count */
 	CENSUS_CREDIT_MAX = 64,      /* questions that an observer may answer late */
 	CENSUS_DISPLACED_MAX = 4096, /* further runs are noted again with their next report */
 };

@@ -196,8 +196,7 @@ static bool listing_wants(const struct listing *listing, const struct census_rep
 		return false;
 	if (listing->forget.size != 0)
 		return listing_matches(listing, report);
-	if (report->is_hidden ||
-	    (listing->only_looks && (report->flags & (LISTING_FAILURES | CENSUS_BIT(CENSUS_GONE))) == 0))
+	if (listing->only_looks && (report->flags & (LISTING_FAILURES | CENSUS_BIT(CENSUS_GONE))) == 0)
 		return false;
 	return listing->poll == NULL || map_find(&listing->profiles, listing_hash(listing, key->profile)) != NULL;
 }

@@ -78,7 +78,7 @@ def _clone(site, original, upstream, **options):
     return clone
 
 
-def most_of_a_profile_stays_missing_across_restarts_and_new_voters(_):
+def permanent_observers_stay_missing_across_restarts_and_new_voters(_):
     with _site() as site:
         site.add_profile("db", "/db")
         site.add_observer("db")
@@ -86,7 +86,7 @@ def most_of_a_profile_stays_missing_across_restarts_and_new_voters(_):
                      site.add_observer("web", ephemeral=True)]:
             node.stop()
         _restart_two_hours_later(site[1])
-        _wait_listed(site[1], "o1", "o3 gone", "o4 gone")
+        _wait_listed(site[1], "o1", "o2 gone", "o3 gone", "o4 gone")
         successor = _join(site, site[1], replace="n1")
         site[1].wait_removed()
         until(lambda: findings(successor, "observers_gone").get("web@"), FINDING_SECONDS, "the new voter knows them")
@@ -98,43 +98,26 @@ def most_of_a_profile_stays_missing_across_restarts_and_new_voters(_):
         rollout(successor, f"{WAIT} /app")
 
 
-def observers_that_are_lost_hours_apart_add_up_unless_they_are_replaced(_):
-    with _site() as site:
-        first, second, third = (site.add_observer("web") for _ in range(3))
-        first.stop()
-        _restart_two_hours_later(site[1])
-        _wait_listed(site[1], "o2", "o3")
-        rollout(site[1], f"{WAIT} /app")
-        second.stop()
-        _restart_two_hours_later(site[1])
-        _wait_listed(site[1], "o1 gone", "o2 gone", "o3")
-        until(lambda: "2 of 3" in wait_finding(site[1], "observers_gone", "web@"), FINDING_SECONDS, "both count")
-        rollout(site[1], "--timeout 500ms /app", 1)
-        site.add_observer("web")
-        _wait_listed(site[1], "o3", "o4")
-        rollout(site[1], "--forget web/*")  # the one that was not replaced, although it is not listed
-        third.stop()
-        _wait_listed(site[1], "o3 gone", "o4")
-
-
-def a_new_observer_replaces_only_one_lost_observer_with_several_voters(_):
+def a_lost_observer_fails_rollouts_under_every_leader_until_it_is_retired(_):
     with _site(3) as site:
-        for node in [site.add_observer("web") for _ in range(4)]:
-            node.stop()
-        for member in site.nodes[:3]:
-            _wait_listed(member, "o1 gone", "o2 gone", "o3 gone", "o4 gone")
-        for member in site.nodes[:3]:
+        members, lost = site.nodes[:3], [site.add_observer("web") for _ in range(3)][0]
+        lost.stop()
+        for member in members:
+            _wait_listed(member, "o1 gone", "o2", "o3")
+        for member in members:
             member.stop()
-        for member in site.nodes[:3]:
             _age_census(member)
         site.start()
         site.add_observer("web")
-        for member in site.nodes[:3]:
-            until(lambda member=member: len(_listed(member)) <= 4 and _listed(member)[-1]["name"] == "o5",
-                  FINDING_SECONDS, "one is replaced")
-        rollout(site[1], "--timeout 2s /app", 1)
-        for member in site.nodes[:3]:
-            expect(len(_listed(member)) == 4, f"three are still missing: {_listed(member)}")
+        for member in members:
+            member.etcfs("leader", "move", member.name)
+            _wait_listed(member, "o1 gone", "o2", "o3", "o4")
+            expect("--forget web/o1" in rollout(member, "--timeout 500ms /app", 1), "the rollout names the remedy")
+        wait_finding(site[1], "observers_gone", "web@")
+        rollout(site[1], "--forget web/o1")
+        for member in members:
+            _wait_listed(member, "o2", "o3", "o4")
+            rollout(member, f"{WAIT} /app")
 
 
 def only_a_sign_off_ends_the_wait_for_an_ephemeral_observer(_):

@@ -152,7 +152,7 @@ static void the_restart_of_a_namesake_replaces_no_machine(void **state)
 	table_free(table);
 }
 
-static void most_of_a_profile_stays_missing_until_it_returns(void **state)
+static void only_ephemeral_observers_expire(void **state)
 {
 	struct census *table = table_new(1), *successor = table_new(2);
 	struct census_report survivor = report_of("web", 0), temporary = report_of("web", 9);
@@ -172,7 +172,7 @@ static void most_of_a_profile_stays_missing_until_it_returns(void **state)
 	hear(table, temporary);
 	assert_string_equal(sums_at(table, late_ms), "web 4-2 ");
 	hear(table, report_of("web", 3));
-	assert_string_equal(sums_at(table, late_ms), "web 3-0 ");
+	assert_string_equal(sums_at(table, late_ms), "web 5-2 ");
 	census_set_keeps_missing(successor, false);
 	assert_string_equal(sums_at(successor, 0), "web 1-0 ");
 	census_free(successor);
@@ -181,7 +181,7 @@ static void most_of_a_profile_stays_missing_until_it_returns(void **state)
 
 enum { FLEET = 10, STEP_MS = 2 * (CENSUS_SILENCE_MS + TTL_MS) };
 
-/* At that step, the observers from `first` up to `end` report. One that is not in the table has just started. */
+/* At that step, the observers from `first` up to `end` report. */
 static const char *fleet_at(struct census *table, int64_t step, size_t first, size_t end)
 {
 	census_set_keeps_missing(table, true);
@@ -194,92 +194,33 @@ static const char *fleet_at(struct census *table, int64_t step, size_t first, si
 	return sums_at(table, step * STEP_MS);
 }
 
-static void a_slow_decay_is_noticed_when_most_are_gone(void **state)
+static void a_lost_observer_counts_until_it_is_forgotten(void **state)
 {
 	struct census *table = table_new(1), *successor = table_new(2);
-	for (size_t lost = 0; lost <= FLEET / 2; lost++)
-		assert_string_equal(fleet_at(table, (int64_t)lost, lost, FLEET),
-		                    arena_format(&arena, "web %zu-0 ", FLEET - lost));
-	assert_string_equal(fleet_at(table, 100000, 6, FLEET), "web 10-6 ");
-	assert_string_equal(fleet_at(table, 100001, 5, FLEET), "web 5-0 "); /* one that returns replaces nobody */
+	const struct census_report lost = report_of("web", 0);
+	fleet_at(table, 0, 0, FLEET);
+	assert_string_equal(fleet_at(table, 100000, 1, FLEET), "web 10-1 ");
+	assert_string_equal(fleet_at(table, 100001, 1, FLEET + 1), "web 11-1 "); /* a new machine replaces nobody */
 	census_set_keeps_missing(successor, true);
-	census_repeat(table);
 	pass_news(table, successor);
-	assert_string_equal(fleet_at(table, 100002, 6, FLEET), "web 10-6 ");
-	assert_int_equal(census_stats(successor).observers, FLEET);
+	assert_string_equal(sums_at(successor, 0), "web 11-1 ");
+	census_forget(table, &lost.key);
+	pass_news(table, successor);
+	assert_string_equal(sums_at(successor, 0), "web 10-0 ");
 	census_free(successor);
 	table_free(table);
 }
 
-static void machines_that_are_replaced_do_not_add_up(void **state)
-{
-	struct census *table = table_new(1), *away = table_new(2);
-	int64_t step = 0;
-	size_t first = 0;
-	census_set_keeps_missing(away, true);
-	fleet_at(table, step++, first, FLEET);
-	pass_news(table, away);
-	for (; first < 2 * (size_t)FLEET; first++) { /* the old machine leaves first */
-		assert_string_equal(fleet_at(table, step++, first + 1, first + FLEET), "web 9-0 ");
-		assert_string_equal(fleet_at(table, step++, first + 1, first + FLEET + 1), "web 10-0 ");
-	}
-	for (; first < 4 * (size_t)FLEET; first++) { /* the new machine joins first */
-		assert_string_equal(fleet_at(table, step++, first, first + FLEET + 1), "web 11-0 ");
-		assert_string_equal(fleet_at(table, step++, first + 1, first + FLEET + 1), "web 10-0 ");
-	}
-	census_set_time(away, step * STEP_MS);
-	census_repeat(away);
-	pass_news(away, table);
-	assert_string_equal(fleet_at(table, step++, first + 4, first + FLEET), "web 6-0 ");
-	assert_string_equal(fleet_at(table, step++, first + 5, first + FLEET), "web 11-6 ");
-	census_free(away);
-	table_free(table);
-}
-
-static void only_a_new_permanent_machine_replaces_a_lost_one(void **state)
+static void only_forgotten_observers_make_room(void **state)
 {
 	struct census *table = table_new(1);
-	struct census_report temporary = report_of("web", 7), old = report_of("web", 8), wiped = report_of("web", 0);
-	fleet_at(table, 0, 0, 6);
-	assert_string_equal(fleet_at(table, 1, 5, 6), "web 6-5 ");
-	temporary.flags = CENSUS_EPHEMERAL;
-	old.up_ms = STEP_MS;
-	wiped.key.id++;
-	hear(table, temporary);
-	hear(table, old);
-	hear(table, wiped);
-	hear(table, report_of("db", 0));
-	assert_string_equal(sums_at(table, STEP_MS), "db 1-0 web 8-4 ");
-	table_free(table);
-}
-
-/* The voters review their tables at different times, so the second one already has the tombstone of the first. */
-static void all_voters_together_replace_one_observer_for_each_newcomer(void **state)
-{
-	struct census *table = table_new(1), *other = table_new(2);
-	fleet_at(table, 0, 0, FLEET);
-	fleet_at(other, 0, 0, FLEET);
-	fleet_at(table, 1, FLEET - 1, FLEET);
-	fleet_at(other, 1, FLEET - 1, FLEET);
-	for (size_t added = 1; added <= 3; added++) {
-		const char *expected = arena_format(&arena, "web %d-%zu ", FLEET, FLEET - 1 - added);
-		hear(table, report_of("web", FLEET + added));
-		assert_string_equal(sums_at(table, STEP_MS), expected);
-		pass_news(table, other);
-		assert_string_equal(sums_at(other, STEP_MS), expected);
-		pass_news(other, table);
-	}
-	census_free(other);
-	table_free(table);
-}
-
-static void hidden_observers_make_room(void **state)
-{
-	struct census *table = table_new(1);
+	const struct census_report retired = report_of("web", 1), added = report_of("web", CENSUS_OBSERVERS_MAX);
 	fleet_at(table, 0, 0, CENSUS_OBSERVERS_MAX);
-	fleet_at(table, 1, 1, CENSUS_OBSERVERS_MAX);
-	assert_int_equal(hear(table, report_of("web", CENSUS_OBSERVERS_MAX)), CENSUS_ADDED);
-	assert_string_equal(sums_at(table, STEP_MS), "web 32768-0 ");
+	fleet_at(table, 1, 2, CENSUS_OBSERVERS_MAX);
+	assert_int_equal(hear(table, added), CENSUS_REFUSED);
+	census_forget(table, &retired.key);
+	assert_int_equal(hear(table, added), CENSUS_ADDED);
+	assert_string_equal(sums_at(table, STEP_MS), "web 32768-1+ ");
 	table_free(table);
 }
 
@@ -521,12 +462,9 @@ int main(void)
 	    cmocka_unit_test(a_restart_begins_a_new_sequence),
 	    cmocka_unit_test(only_a_later_start_at_the_same_address_replaces_a_machine),
 	    cmocka_unit_test(the_restart_of_a_namesake_replaces_no_machine),
-	    cmocka_unit_test(most_of_a_profile_stays_missing_until_it_returns),
-	    cmocka_unit_test(a_slow_decay_is_noticed_when_most_are_gone),
-	    cmocka_unit_test(machines_that_are_replaced_do_not_add_up),
-	    cmocka_unit_test(only_a_new_permanent_machine_replaces_a_lost_one),
-	    cmocka_unit_test(all_voters_together_replace_one_observer_for_each_newcomer),
-	    cmocka_unit_test(hidden_observers_make_room),
+	    cmocka_unit_test(only_ephemeral_observers_expire),
+	    cmocka_unit_test(a_lost_observer_counts_until_it_is_forgotten),
+	    cmocka_unit_test(only_forgotten_observers_make_room),
 	    cmocka_unit_test(a_voter_that_was_away_does_not_bring_back_the_forgotten),
 	    cmocka_unit_test(a_refused_ephemeral_observer_still_expires),
 	    cmocka_unit_test(a_sign_off_lasts_until_the_next_start),
