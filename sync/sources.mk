@@ -13,6 +13,7 @@ libsync_a_SOURCES = \
 	sync/machine/machine.c sync/machine/machine.h \
 	sync/machine/packages.c sync/machine/packages.h \
 	sync/machine/places.c sync/machine/places.h \
+	sync/machine/processes.c sync/machine/processes.h \
 	sync/machine/renames.c sync/machine/renames.h \
 	sync/machine/reserve.c sync/machine/reserve.h \
 	sync/machine/spare.c sync/machine/spare.h \

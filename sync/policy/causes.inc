@@ -301,6 +301,8 @@ CAUSE(LOCAL_ERROR, "local-error", ERROR, WHEN_FIXED, NOTHING, "Free up space, or
 /* ---- the whole path: these are reported, but hold no file themselves ---- */
 CAUSE(ACCOUNTS_NEED_REPAIR, "accounts-need-repair", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Repair the line or the home that the message names.", "{problem}")
+CAUSE(USER_HAS_PROCESSES, "deleted-user-has-processes", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION,
+      "End the deleted user's processes.", "the account is deleted, but {problem}")
 CAUSE(SPARES_USED_UP, "reserve-used-up", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION, "Free up disk space.",
       "the disk is full and sync has used up its reserve, so the next revocation may be held; free up some space")
 CAUSE(RELOAD_POSTPONED, "reload-postponed", CHECK, WHEN_FIXED, PULL | REVOCATION, "Fix the local files.",

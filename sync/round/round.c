@@ -268,9 +268,24 @@ static enum err round_save(struct round *round, struct problem *problem)
 	return ERR_OK;
 }
 
-static void round_end(struct round *round)
+/* Neither cause stops a change. The first: an account file has a malformed line, shadow or gshadow lacks root, or a
+ * former user's home or crontab could not be secured. If passwd or group lacks root, the round has failed earlier. The
+ * second: a deleted user still has processes here, so the revocation is incomplete until they end. */
+static void round_review_accounts(struct round *round)
 {
 	const struct accounts *accounts = round->source.accounts;
+	struct cause *trouble = &round->state.trouble;
+	if (accounts == NULL || trouble->code != CAUSE_NONE)
+		return;
+	const char *processes = accounts_describe_processes(&round->source);
+	if (accounts->trouble != NULL)
+		*trouble = cause_with(&round->arena, CAUSE_ACCOUNTS_NEED_REPAIR, accounts->trouble);
+	else if (processes != NULL)
+		*trouble = cause_with(&round->arena, CAUSE_USER_HAS_PROCESSES, processes);
+}
+
+static void round_end(struct round *round)
+{
 	struct problem problem;
 	if (round->kind == ROUND_DRY_RUN)
 		round_recall_trouble(round);
@@ -281,10 +296,7 @@ static void round_end(struct round *round)
 		policy_end_round(&policy);
 		outage_edits_follow(&policy);
 		commands_judge_standby(round);
-		/* An account file has a malformed line, shadow or gshadow lacks root, or a former user's home or
-		 * crontab could not be secured. If passwd or group lacks root, the round has failed earlier. */
-		if (accounts != NULL && accounts->trouble != NULL && round->state.trouble.code == CAUSE_NONE)
-			round->state.trouble = cause_with(&round->arena, CAUSE_ACCOUNTS_NEED_REPAIR, accounts->trouble);
+		round_review_accounts(round);
 		/* The warning comes before a revocation is held, but it must not hide another problem. */
 		if (round_state(round) < PATH_HELD)
 			revert_warn_of_spares(round);

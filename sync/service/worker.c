@@ -244,14 +244,15 @@ static bool worker_has_open_copy(const struct name *name)
 	return name->saved.open_copy_count != 0;
 }
 
-/* Until the next round, if no event comes. Nothing announces that a disk has room again, or is writable. */
+/* Until the next round, if no event comes. Nothing announces that a disk has room again or is writable, or that
+ * a process has ended. */
 static uint64_t worker_rest_ms(struct worker *worker, const struct round *round)
 {
 	const struct state *state = &round->state;
 	uint64_t again_ms = MAX(WORKER_AGAIN_MS, state->names.count / 10);
 	if (round->waits.code == CAUSE_DELETING)
 		return WORKER_DELETIONS_MS;
-	if (round->waits.code == CAUSE_AWAITS_UNIT)
+	if (round->waits.code == CAUSE_AWAITS_UNIT || state->trouble.code == CAUSE_USER_HAS_PROCESSES)
 		return again_ms;
 	if (round->waits.code == CAUSE_CHANGING)
 		return worker->retry_ms = MIN(2 * worker->retry_ms + WORKER_QUIET_MS, again_ms);

@@ -57,7 +57,8 @@ void accounts_edit(const struct accounts *accounts, const struct names *names,
 void accounts_remember_homes(const struct accounts *accounts, struct names *names);
 /* Makes the homes of deleted users root-only, and disables their crontabs. It does not need the cluster. */
 void accounts_secure_homes(struct source *source);
-/* Secures the homes whose uids the steps give to other users. If that fails, those users are held. */
+/* Secures the homes whose uids the steps give to other users. If that fails, or if processes still have those
+ * uids, the new users are held. */
 void accounts_vacate_uids(struct accounts *accounts, struct names *names);
 /* Updates subuid(5) and subgid(5) for the users who differ between accounts->tables and `users`. */
 void accounts_update_subids(const struct accounts *accounts, const struct accounts_table *users, const char *spares);

@@ -87,6 +87,9 @@ struct source_kind {
 };
 extern const struct source_kind file_source, hosts_source, account_source;
 
+/* For account_source: names a deleted user whose processes still run here, and how to end them. NULL: there is none. */
+const char *accounts_describe_processes(const struct source *source);
+
 const struct source_kind *source_kind_of(const struct synced *synced);
 extern const struct questions source_questions;
 

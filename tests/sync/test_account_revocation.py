@@ -2,7 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Deleting or locking an account reaches every machine, and stays in effect."""
 
+import contextlib
 import os
+import re
+import subprocess
 import sys
 
 from lib.accounts import FILES, PEOPLE, lines, rounds, sharing
@@ -15,6 +18,9 @@ CHECK_OUT = f"for file in {FILES}; do cat $ROOT/$file >$file; done"
 HOME = "/var/lib/home/bert"
 LOG_IN = (f"install -d -o bert -g bert {HOME}; touch {HOME}/file; "
           "install -D -m 600 -o bert /dev/null /var/spool/cron/crontabs/bert")
+UID = 20000 + os.getpid() % 30000  # All tests see each other's processes.
+WITH_RARE_UID = f"{PEOPLE} -u {UID}"
+AS_BERT = f"setpriv --reuid {UID} --regid {UID} --clear-groups"
 
 
 def _is_suspended(machine):
@@ -300,6 +306,66 @@ def a_home_that_cannot_be_secured_holds_only_the_new_user(site):
         expect("cannot be restricted to root" in said and not lines(b, "bert") and not lines(b, "carl"), said)
         rounds(b)
         expect(lines(b, "carl") and b.sh(f"stat -c %u {HOME}") == "0\n", "a later round completes it")
+
+
+@contextlib.contextmanager
+def _running(machine, prefix=AS_BERT):
+    """A process that ends with the block."""
+    with machine.begin(f"exec {prefix} cat", stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        print(file=process.stdin, flush=True)
+        expect(process.stdout.readline() == "\n", f"'{prefix}' runs")
+        yield process
+
+
+def a_deletion_is_not_done_while_the_user_has_processes(site):
+    with sharing(site, WITH_RARE_UID) as (a, b):
+        for machine in (a, b):
+            machine.serve().wait_same()
+        with _running(b) as process:
+            a.sh("userdel bert")
+            until(lambda: not lines(b, "bert"), ARRIVAL_SECONDS, "the account goes immediately")
+            for said in a.sh("etcfs rollout --wait --users", status=1), b.sync("", status=1):
+                expect(re.search(rf"bert's former UID {UID} .* '(pkill -KILL -u {UID}|kill -KILL {process.pid})'",
+                                 " ".join(said.split())), said)
+            a.sh(f"useradd -u {UID} carl; useradd dora")
+            until(lambda: lines(b, "dora"), ARRIVAL_SECONDS, "other changes arrive")
+            expect(not lines(b, "carl", "passwd") and process.poll() is None, "carl is held, and nothing is killed")
+        until(lambda: lines(b, "carl", "passwd"), ARRIVAL_SECONDS, "carl arrives when the process has ended")
+        a.sh("etcfs rollout --wait --users")
+
+
+def only_processes_in_roots_containers_are_not_the_users(site):
+    other_etc = "sh -c 'mount -t tmpfs none /etc && exec \"$@\"' sh"
+    for prefix, counts in ((f"{other_etc} {AS_BERT}", False), (f"{AS_BERT} unshare -Urm {other_etc}", True),
+                           (f"setpriv --ruid {UID}", True), (f"setpriv --euid {UID}", True)):
+        with sharing(site, WITH_RARE_UID) as (a, b):
+            a.sh("userdel bert")
+            rounds(a)
+            with _running(b, prefix):
+                expect(("still has processes" in rounds(b, status=None)) == counts, prefix)
+            rounds(b)
+
+
+def the_processes_of_the_same_or_a_later_user_hold_nothing(site):
+    with sharing(site, WITH_RARE_UID) as (a, b), _running(b):
+        a.sh("usermod -l robert bert")
+        rounds(a, b)
+        expect(lines(b, "robert", "passwd"), "a renamed user keeps the uid")
+    with sharing(site, WITH_RARE_UID) as (a, b):
+        b.sh(f"userdel bert; useradd -u {UID} carl")
+        with _running(b):
+            rounds(b, a)
+
+
+def a_local_useradd_does_not_hide_the_deleted_users_processes(site):
+    with sharing(site, WITH_RARE_UID) as (a, b):
+        with _running(b):
+            a.sh("userdel bert")
+            rounds(a)
+            rounds(b, status=1)
+            b.sh(f"useradd -u {UID} carl")
+            expect("still has processes" in rounds(b, status=1), "bert's process has become carl's")
+        rounds(b)
 
 
 def old_files_undo_neither_a_lock_nor_the_removal_from_a_group(site):
