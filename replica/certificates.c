@@ -10,7 +10,8 @@
  *  2. A joiner's certificate is recorded before it is let in, and so before the member that it replaces is removed.
  *  3. `etcfs recover` removes all other members, so it ends their certificates. If it was run on both sides of a
  *     partition, observers refuse the other side until that has a new certificate.
- *  4. A restore ends no certificate. A backup does not list them, and the same machines may form the new cluster.
+ *  4. A restore does the same with the members that the backup lists. By invariant 1, the machine that restores it
+ *     keeps its certificate.
  */
 #include "replica/private.h"
 

@@ -202,7 +202,7 @@ static void restore_say(const struct replica_options *options, const struct iden
 	log_info("restored",
 	         "file=\"%s\" revision=%" PRId64 " cluster=%016" PRIx64
 	         " consequence=\"this is a new single-node cluster, which members of the old cluster cannot rejoin "
-	         "with their old data; start each machine with --join and an empty data directory\"",
+	         "with their old data or certificates; set each machine up again, with an empty data directory\"",
 	         options->restore->file, place->revision, identity->cluster);
 }
 

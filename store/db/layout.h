@@ -61,7 +61,7 @@ struct bytes layout_session(uint64_t session, struct arena *arena);
 struct bytes layout_outcomes(uint64_t index, struct arena *arena);
 struct bytes layout_member(uint64_t member, struct arena *arena);
 struct bytes layout_removed(uint64_t member, struct arena *arena); /* a former member */
-/* Only in a backup: the name of a member that the history may mention. It sorts right after the state. */
+/* Only in a backup: the name and the certificates of a member. It sorts right after the state. */
 struct bytes layout_member_name(uint64_t member, struct arena *arena);
 struct bytes layout_lease(int64_t lease, struct arena *arena);
 struct bytes layout_leases(void);

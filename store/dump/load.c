@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/problem.h"
 #include "store/auth/accounts.h"
 #include "store/dump/founding.h"
 #include "store/dump/proof.h"
@@ -245,14 +246,19 @@ static enum err load_common(struct load *load, const struct dump_row *row)
 	return err;
 }
 
-/* The log shows on which machine a change was made, so the old members stay as removed ones. */
+/* The old members stay as removed ones. The log needs their names to show on which machine a change was made, and the
+ * new cluster refuses their certificates (replica/certificates.c). */
 static enum err load_named(struct load *load, const struct dump_row *row)
 {
-	const struct kv_member member = {
-	    .id = layout_number(row->key), .name = arena_dup_string(&load->arena, row->value), .peer_urls = ""};
-	if (member.id == 0 || row->value.size > LIMIT_MEMBER_STRING_BYTES)
+	struct kv_member found = {.id = layout_number(row->key), .name = arena_dup_string(&load->arena, row->value)};
+	if (load_state(load)->version >= KV_CLUSTER_FLEET)
+		TRY(row_member_decode(row->value, &load->arena, &found));
+	if (found.id == 0 || found.id != layout_number(row->key) || strlen(found.name) > LIMIT_MEMBER_STRING_BYTES)
 		return ERR_CORRUPT;
-	if (load->keeps_history && !load->knows_former && member.id != load->founding.member.id)
+	const struct kv_member member = {
+	    .id = found.id, .name = found.name, .peer_urls = "", .certificates = found.certificates};
+	bool is_needed = load->keeps_history || member.certificates != NULL;
+	if (is_needed && !load->knows_former && member.id != load->founding.member.id)
 		member_remember(&load->founding.batch, &member);
 	return ERR_OK;
 }

@@ -44,7 +44,7 @@ struct load_options {
 	bool drops_history;             /* only for LOAD_REVISIONS_ABOVE */
 	const struct kv_member *member; /* the only voter of the new cluster */
 	struct kv_member_list readers;  /* its other members, which only read */
-	struct kv_member_list former;   /* members of the old cluster, whose names the history needs */
+	struct kv_member_list former;   /* members of the old cluster, for their names and certificates */
 	struct bytes config_payload;    /* its configuration, for store_config() */
 	int64_t now_ns;                 /* wall clock */
 	unsigned version_min;           /* enum kv_cluster_version: an older backup is raised to it */

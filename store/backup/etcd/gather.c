@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "base/map.h"
 #include "base/memory.h"
+#include "base/problem.h"
 #include "base/proto.h"
 #include "store/backup/etcd/attributes.h"
 #include "store/dump/dump.h"
@@ -176,12 +177,34 @@ static enum err gather_attributes(struct gather *gather, const struct kv_record 
 	return err == ERR_OK ? gather_directories(gather, record->key) : err;
 }
 
-/* After all attributes. A snapshot that needs no key of ours gets none. */
-static enum err gather_readers(struct gather *gather, bool *ret_done)
+static enum err gather_certificates(struct gather *gather, const struct kv_member_list *members)
 {
-	struct kv_member_list members = {0};
+	for (size_t at = 0; at < members->count; at++) {
+		const struct kv_member *member = &members->members[at];
+		Snapshot__Certified certified = {.base = PROTO_BASE(snapshot__certified),
+		                                 .id = member->id,
+		                                 .name = (char *)member->name,
+		                                 .certificates = (char *)member->certificates};
+		Snapshot__Certified *list = &certified;
+		const Snapshot__Attributes message = {
+		    .base = PROTO_BASE(snapshot__attributes), .n_members = 1, .members = &list};
+		if (member->certificates != NULL)
+			TRY(gather_join(gather, &message));
+	}
+	return ERR_OK;
+}
+
+/* After all attributes. A snapshot that needs no key of ours gets none. */
+static enum err gather_members(struct gather *gather, bool *ret_done)
+{
+	struct kv_member_list members, removed;
 	*ret_done = true;
-	enum err err = gather->wish->bare ? ERR_OK : kv_members(gather->view, &gather->arena, &members);
+	if (gather->wish->bare)
+		return ERR_OK;
+	TRY(kv_members(gather->view, &gather->arena, &members));
+	TRY(kv_members_removed(gather->view, &gather->arena, &removed));
+	TRY(gather_certificates(gather, &members));
+	enum err err = gather_certificates(gather, &removed);
 	for (size_t at = 0; err == ERR_OK && at < members.count; at++) {
 		const struct kv_member *member = &members.members[at];
 		Snapshot__Reader reader = {.base = PROTO_BASE(snapshot__reader),
@@ -538,7 +561,7 @@ static enum err gather_finish(struct gather *gather, bool *ret_done)
 /* ---- all parts ---- */
 
 static enum err (*const gather_parts[])(struct gather *gather, bool *ret_done) = {
-    gather_records,    gather_changes, gather_folders,    gather_readers, gather_locks,    gather_leases,
+    gather_records,    gather_changes, gather_folders,    gather_members, gather_locks,    gather_leases,
     gather_role_names, gather_roles,   gather_user_names, gather_users,   gather_settings, gather_finish,
 };
 

@@ -22,6 +22,7 @@ struct etcd {
 	int64_t users_revision;
 	struct kv_member_list readers; /* of the cluster of etcfs that wrote the attributes */
 	bool names_readers;            /* else that version left them out */
+	struct kv_member_list former;  /* its members that had certificates */
 	const Snapshot__Directory **directories;
 	size_t directory_count;
 };

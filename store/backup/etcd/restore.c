@@ -426,8 +426,10 @@ enum err etcd_restore(struct etcd *etcd, const struct load_options *options, con
                       struct load_place *ret_place, struct problem *ret_problem)
 {
 	bool has_history = options->revisions == LOAD_REVISIONS_KEPT;
+	struct load_options with_former = *options;
+	with_former.former = etcd->former;
 	struct restore restore = {.etcd = etcd,
-	                          .options = options,
+	                          .options = &with_former,
 	                          .compacted = has_history ? etcd->about.compacted : etcd->about.revision,
 	                          .listener = listener,
 	                          .problem = ret_problem};

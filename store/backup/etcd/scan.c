@@ -163,6 +163,17 @@ static enum err etcd_add_readers(struct etcd *etcd, const Snapshot__Attributes *
 	return ERR_OK;
 }
 
+static enum err etcd_add_former(struct etcd *etcd, const Snapshot__Certified *member)
+{
+	struct kv_member_list *list = &etcd->former;
+	if (member->id == 0 || strlen(member->name) > LIMIT_MEMBER_STRING_BYTES)
+		return ERR_CORRUPT;
+	list->members = arena_more(&etcd->arena, list->members, list->count, sizeof *list->members);
+	list->members[list->count++] = (struct kv_member){
+	    .id = member->id, .name = member->name, .peer_urls = "", .certificates = member->certificates};
+	return ERR_OK;
+}
+
 static enum err etcd_read_attributes(struct etcd *etcd)
 {
 	struct bytes prefix = ATTRIBUTES_PREFIX;
@@ -189,6 +200,8 @@ static enum err etcd_read_attributes(struct etcd *etcd)
 			                               sizeof(Snapshot__Directory *));
 			etcd->directories[etcd->directory_count++] = attributes->directories[i];
 		}
+		for (size_t i = 0; err == ERR_OK && i < attributes->n_members; i++)
+			err = etcd_add_former(etcd, attributes->members[i]);
 		if (err == ERR_OK)
 			err = etcd_add_readers(etcd, attributes);
 	}

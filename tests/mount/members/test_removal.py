@@ -33,11 +33,11 @@ def _set_up_again(site, node, words=""):
     return site.install(node).wait_ready()
 
 
-def _expect_refused_join(site, node):
+def _expect_refused_join(site, node, member=None):
     _wipe(node)
     before = node.logged(REFUSAL)
     expect(node.start().process.wait(scaled(READY_SECONDS)) != 0 and node.logged(REFUSAL) > before, node.log_tail())
-    expect(node.name not in site[1].members(), "it has no place in the cluster")
+    expect(node.name not in (member or site[1]).members(), "it has no place in the cluster")
 
 
 def _wait_recorded(site, node):
@@ -127,7 +127,7 @@ def a_read_only_member_loses_its_certificate_too(site):
 
 @after(a_removed_machine_stays_out)
 def it_outlasts_a_deletion_a_recovery_and_a_restore(site):
-    """The recovery also ends the certificates of the members that it drops. The restore ends none."""
+    """The recovery and the restore also end the certificates of the members that they drop."""
     n1, n2, n3 = site.nodes[:3]
     listed = load(n1 / CRL)
     (n1 / CRL).unlink()
@@ -148,7 +148,34 @@ def it_outlasts_a_deletion_a_recovery_and_a_restore(site):
     sh(f"sed -i /^initial-cluster/d {n1.options['config_file']}")
     n1.options["restore"] = site.folder / "backup"
     site.wait_refused(n1.start().wait_ready(), "first")
-    site.ask(n1, "dropped")
+    site.wait_refused(n1, "dropped")
+
+
+def every_kind_of_backup_ends_the_lost_members_certificates(site):
+    """n3 restores each backup with its old certificate, and n2 returns first with its old one."""
+    n1, n2, n3 = site.nodes
+    for node in site:
+        _wait_recorded(site, node)
+        _keep(site, node, f"old-{node.name}")
+    kinds = {"history": [], "plain": ["--history=false"], "snapshot": ["--etcd"]}
+    for name, words in kinds.items():
+        n1.etcfs("backup", *words, site.folder / name)
+    site.kill_all()
+    for node in n2, n3:
+        sh(f"sed -i /^initial-cluster/d {node.options['config_file']}")
+    n2.options["join"] = n3.peer_url
+    for name in kinds:
+        _wipe(n3)
+        (n3.folder / CERTIFICATES / "published-crl.pem").unlink(missing_ok=True)
+        n3.options["restore"] = site.folder / name
+        n3.start().wait_ready()
+        _expect_refused_join(site, n2, n3)
+        site.wait_refused(n3, "old-n1")
+        site.ask(n3, "old-n3")
+    site.cert(f"node n2 {n2.host}")
+    sh(f"cp ca/n2/* {n2.folder / CERTIFICATES}", cwd=site.folder)
+    _wipe(n2)
+    n2.start().wait_ready()
 
 
 def an_observer_refuses_a_removed_machine_as_its_upstream(cluster):
@@ -195,6 +222,7 @@ if __name__ == "__main__":
                      a_replacement_with_the_same_certificate_keeps_it,
                      a_replacement_from_setup_ends_the_old_certificate, a_read_only_member_loses_its_certificate_too,
                      it_outlasts_a_deletion_a_recovery_and_a_restore),
+               Group(Site(), every_kind_of_backup_ends_the_lost_members_certificates),
                Group(ObservedCluster(2), an_observer_refuses_a_removed_machine_as_its_upstream),
                Group(ObservedCluster(2, starts=False, election_timeout="1s"),
                      a_shared_certificate_stays_valid_with_a_warning,
