@@ -123,7 +123,6 @@ void rosters_inherit(struct rosters *rosters, const Etcfs__Control__Roster *form
 	rosters_replace(rosters, &list);
 }
 
-/* An older voter takes it for a rollout, and never reaches the revision at which it would ask its followers. */
 static void rosters_announce(struct rosters *rosters, const struct replica_status *status, struct arena *arena)
 {
 	const Etcfs__Control__Follower synced = followers_synced(rosters->service->followers, arena);
@@ -133,8 +132,6 @@ static void rosters_announce(struct rosters *rosters, const struct replica_statu
 	                                 .inherited = rosters->list->inherited,
 	                                 .n_inherited = rosters->list->n_inherited};
 	const Etcfs__Control__RolloutRequest request = {.base = PROTO_BASE(etcfs__control__rollout_request),
-	                                                .path = proto_data(BYTES_LITERAL("/.etcfs")),
-	                                                .revision = INT64_MAX,
 	                                                .roster = &roster};
 	while (!roster_fits(&roster) && roster.n_paths != 0)
 		roster.n_paths--;

@@ -378,7 +378,7 @@ static void revoke_tell_copies(const char *directory, const struct issued_list *
 	}
 	terminal_print(
 	    "A daemon started with --certificates picks it up within seconds. If it uses --client-crl-file or\n"
-	    "--peer-crl-file (required in version 0.2.0), replace those files instead.\n");
+	    "--peer-crl-file, replace those files instead.\n");
 }
 
 static void revoke_tell_observers(const struct invocation *invocation, const struct issued_list *list)

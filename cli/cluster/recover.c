@@ -110,8 +110,8 @@ static void recover_tell_loss(const struct recovery *recovery, bool is_answered)
 	printf("Programs that have files open on the mount will have to be restarted.\n");
 }
 
-/* Either answer does harm if it is wrong, so there is no default. Release 0.5.0 asked the opposite question, so a
- * habitual "y" is not accepted either. False: the input has ended. */
+/* Either answer does harm if it is wrong, so there is no default, and a habitual "y" is not accepted.
+ * False: the input has ended. */
 static bool recover_ask_rolled_back(struct recovery *recovery)
 {
 	char answer[64];

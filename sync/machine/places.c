@@ -34,8 +34,7 @@ static void places_add_mounts(const char *top)
 			places_add(top, mounts.all[at].mount_point);
 }
 
-/* The daemon lists its files in its data directory: mountd/config/secret_files.h. An older daemon writes no such list,
- * but secrets_find() still recognizes its data directory. */
+/* The daemon lists its files in its data directory: mountd/config/secret_files.h. */
 static void places_add_node(const struct synced *synced, const char *data_directory)
 {
 	AUTO_ARENA struct arena arena = {0};

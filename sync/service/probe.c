@@ -56,12 +56,12 @@ static struct setting_list probe_list_peers(const Etcfs__Control__StatusResponse
 	return setting_list(urls, arena);
 }
 
-/* Asks the other members to connect to this one. The revision keeps a 0.3.0 member from querying its followers. */
+/* Asks the other members to connect to this one. */
 static const Etcfs__Control__RolloutResponse *probe_dial_back(const struct invocation *invocation, struct arena *arena)
 {
 	static const Etcfs__Control__RolloutResponse nobody = ETCFS__CONTROL__ROLLOUT_RESPONSE__INIT;
-	const Etcfs__Control__RolloutRequest request = {
-	    .base = PROTO_BASE(etcfs__control__rollout_request), .revision = INT64_MAX, .dial_back = true};
+	const Etcfs__Control__RolloutRequest request = {.base = PROTO_BASE(etcfs__control__rollout_request),
+	                                                .dial_back = true};
 	const struct cluster_call call = {"rollout", &request.base, false, arena};
 	const Etcfs__Control__RolloutResponse *response;
 	struct cluster cluster;

@@ -3,10 +3,11 @@
 """The Ansible role passes the options of synced paths as they were meant, or stops before it publishes a file."""
 
 import json
+import re
 import sys
 
 from lib.former import SOURCE
-from lib.harness import expect, save
+from lib.harness import expect, load, save
 from lib.runner import cases_in, run
 from lib.synced import Site, tree
 from sync.test_mounted_services import SYSTEMCTL
@@ -59,6 +60,18 @@ def services_are_added_once(site):
         (service,) = json.loads(a.sh("etcfs service --json"))["services"]
         expect((service["key"], service["checks"], service["restart"]) == ("/a b", checks, True), service)
         expect("is invalid" in _play(a, [{"unit": "app", "checks": "true"}], 2, "services"), "a typo stops the play")
+
+
+def releases_are_compared_by_their_numbers(site):
+    """As text or as fractions, 0.10.0 would come before 0.9.0."""
+    tasks = load(SOURCE / "packaging/ansible/roles/etcfs/tasks/inspect.yml")
+    condition = re.search(r"that: (.*etcfs_oldest_peer.*)", tasks)[1]
+    with site.machines(1) as (a,):
+        for release, oldest, status in ("0.10.0", "0.9.0", 0), ("0.9.0", "0.9.0", 0), ("0.9.0", "0.10.0", 2):
+            variables = {"etcfs_release": {"stdout": release}, "etcfs_oldest_peer": oldest}
+            save(a.root / "play.yml", json.dumps([{"hosts": "localhost", "connection": "local", "gather_facts": False,
+                                                   "vars": variables, "tasks": [{"assert": {"that": condition}}]}]))
+            a.sh("HOME=$ROOT LC_ALL=C.UTF-8 ansible-playbook -i localhost, $ROOT/play.yml </dev/null", status)
 
 
 if __name__ == "__main__":

@@ -228,7 +228,7 @@ def the_native_package_upgrades_to_the_portable_one(site):
 
 
 def the_previous_release_upgrades_to_the_portable_package(site):
-    upgrade_to_portable(site, site[2], packages.former_package(site.folder, "0.8.0~deb12"))
+    upgrade_to_portable(site, site[2], packages.former_package(site.folder, "0.9.0~deb12"))
 
 
 def the_tarball_installs_and_upgrades(site):

@@ -72,6 +72,21 @@ def a_daemon_that_is_too_old_keeps_running(_):
         expect("keeps running" not in _upgrade(package, "inactive", "0.7.0", "")[0], "a stopped daemon needs no steps")
 
 
+def versions_are_compared_by_their_numbers(_):
+    """As text or as fractions, 0.10.0 would come before 0.9.0."""
+    for package in FORMATS.values():
+        major, minor, _ = OLDEST.split(".")
+        newer = f"{major}.{10 ** len(minor)}.0"
+        expect("reload etcfsd.service" in _upgrade(package, "active", newer, newer)[1], f"{newer} is not too old")
+    scriptlet = load(SOURCE / "packaging/etcfs.spec").split("%post\n#FUNCTIONS#")[1].split("%preun")[0]
+    for old, new, direction in ("0.9.0", "0.10.0", "upgrade"), ("0.10.0", "0.9.0", "downgrade"):
+        stubs = (f"has_systemd() {{ :; }}; running_release() {{ echo {old}; }}; after_install() {{ echo $2; }}; "
+                 f"dpkg_query() {{ echo {new}~deb12; }}; set -- configure {old}~deb12\n")
+        postinst = load(SOURCE / "debian/etcfs.postinst").replace("dpkg-query", "dpkg_query")
+        for script in scriptlet.replace("%%", "%").replace("%{version}", new), postinst:
+            expect(sh(stubs + script) == f"{direction}\n", f"from {old} to {new}:\n{script}")
+
+
 def all_agree_on_the_oldest_release(_):
     for path, name in (("maintainer.sh", "RELEASE_OLDEST_PEER="),
                        ("ansible/roles/etcfs/vars/main.yml", "etcfs_oldest_peer: ")):
@@ -83,4 +98,5 @@ def all_agree_on_the_oldest_release(_):
 
 if __name__ == "__main__":
     run(contextlib.nullcontext(), no_script_waits_for_a_unit_that_may_wait_for_the_daemon,
-        only_the_deb_obeys_policy_rc_d, a_daemon_that_is_too_old_keeps_running, all_agree_on_the_oldest_release)
+        only_the_deb_obeys_policy_rc_d, a_daemon_that_is_too_old_keeps_running, versions_are_compared_by_their_numbers,
+        all_agree_on_the_oldest_release)

@@ -32,7 +32,7 @@ class Supervised(Packages):
     def __enter__(self):
         super().__enter__()
         self.new = repack(self.package, self.folder, "1.0")
-        self.last = former_package(self.folder, "0.8.0")
+        self.last = former_package(self.folder, "0.9.0")
         return self
 
     def start(self, package):

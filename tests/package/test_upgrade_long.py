@@ -49,7 +49,7 @@ def _expect_upgraded(site):
 
 
 def the_previous_release_is_upgraded_node_by_node(site):
-    _begin(site, packages.former_package(site.folder, "0.8.0"))
+    _begin(site, packages.former_package(site.folder, "0.9.0"))
     packages.an_upgrade_disturbs_no_program(site)
     _expect_upgraded(site)
 
