@@ -29,5 +29,5 @@ struct fs_takeover inbox_mount(void);
 /* Passes a message on, if it concerns the service manager. Never blocks: inbox_flush() retries what is left. */
 void inbox_relay(const struct inbox_message *message);
 void inbox_flush(void);
-/* Makes the service manager close its copies of the mount, which it holds after a restart from 0.5.0. */
+/* Makes the service manager close its copies of the mount, which it holds after a restart by SIGUSR1. */
 void inbox_release_manager(void);

@@ -23,7 +23,7 @@ enum supervision_goal {
 	GOAL_SERVE,
 	GOAL_STOP,
 	GOAL_LEAVE,   /* The unit is restarting, and lets the daemon run until the next supervisor adopts it. */
-	GOAL_ENTRUST, /* An older unit is restarting. It would kill the daemon, so systemd has to keep the mount. */
+	GOAL_ENTRUST, /* Another unit is restarting. It would kill the daemon, so systemd has to keep the mount. */
 };
 
 enum supervision_action {

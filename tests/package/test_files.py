@@ -109,6 +109,12 @@ def the_rpm_requires_all_that_it_calls(_):
     expect("diffutils" in owners and not missing, f"missing in Requires of the rpm: {missing}, by {owners}")
 
 
+def the_sandbox_lets_the_daemon_clone_mounts(_):
+    """test_units_long.py shows this only where systemd 263 or later can be installed."""
+    unit = (TOP / "mountd/systemd/etcfsd.service.in").read_text()
+    expect(re.findall(r"(?m)^RestrictNamespaces=(.*)", unit) == ["mnt"], "open_tree(2) is allowed")
+
+
 def a_purge_names_the_units_that_require_etcfs(_):
     files = {"nginx.service.d/etcfs.conf": "Requires=etcfs-synced.service", "web.service": "BindsTo = a etcfsd.service",
              "wanted.service": "Wants=etcfsd.service\n#Requires=etcfsd.service\nRequires=my-etcfsd.service",
@@ -150,7 +156,7 @@ def the_command_for_the_tarball_keeps_linked_directories(_):
 if __name__ == "__main__":
     run(lambda: Place(prefix="etcfs-install-"), the_tarball_is_complete, a_user_can_install_into_a_directory,
         the_debian_package_agrees_with_the_rest, the_debian_package_depends_on_all_that_it_calls,
-        the_rpm_requires_all_that_it_calls,
+        the_rpm_requires_all_that_it_calls, the_sandbox_lets_the_daemon_clone_mounts,
         a_purge_names_the_units_that_require_etcfs, a_reinstallation_starts_the_enabled_units,
         the_command_for_the_tarball_keeps_linked_directories, mounts=False,
         exhaustive=[a_user_can_install_into_a_directory])

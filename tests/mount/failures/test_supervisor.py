@@ -143,10 +143,22 @@ def a_pause_of_all_processes_kills_nobody_and_ends_at_the_timeout(_):
         expect(node.daemon_pid() == daemon, "the daemon was not killed")
 
 
+def a_hangup_does_not_stop_the_node(_):
+    """The second signal goes to the whole process group, as when a terminal closes."""
+    with _supervised() as node:
+        daemon = node.daemon_pid()
+        for send in os.kill, os.killpg:
+            before = node.logged("hangup_ignored")
+            send(node.process.pid, signal.SIGHUP)
+            until(lambda before=before: node.logged("hangup_ignored") > before, SECONDS, "the daemon has ignored it")
+            save(node / "file", "after the signal")
+            expect(node.daemon_pid() == daemon, "the same daemon serves")
+
+
 def no_process_outlasts_the_supervisor(_):
     with _supervised() as node:
         for end, status in ((lambda: os.killpg(node.process.pid, signal.SIGINT), 0),
-                            (lambda: node.signal(signal.SIGHUP), 0), (lambda: sh(f"umount --lazy {node.mount}"), 0),
+                            (lambda: sh(f"umount --lazy {node.mount}"), 0),
                             (lambda: node.process.kill(), -signal.SIGKILL)):
             daemon = node.ensure_running().daemon_pid()
             processes = [daemon, *children(daemon)]
@@ -171,5 +183,5 @@ if __name__ == "__main__":
             a_daemon_whose_filesystem_is_frozen_is_kept, a_pause_of_all_processes_kills_nobody_and_ends_at_the_timeout]
     run(contextlib.nullcontext(), health_reports_a_crash_for_an_hour, other_members_report_a_lost_mount,
         a_recovery_uses_the_last_program_and_configuration_that_worked, a_stopped_daemon_is_replaced,
-        no_process_outlasts_the_supervisor, a_failed_start_keeps_its_exit_status, *SLOW, exhaustive=SLOW,
-        prepare=lambda: enter_namespace("--mount"))
+        a_hangup_does_not_stop_the_node, no_process_outlasts_the_supervisor, a_failed_start_keeps_its_exit_status,
+        *SLOW, exhaustive=SLOW, prepare=lambda: enter_namespace("--mount"))
