@@ -317,8 +317,8 @@ def _running(machine, prefix=AS_BERT):
         yield process
 
 
-def a_deletion_is_not_done_while_the_user_has_processes(site):
-    with sharing(site, WITH_RARE_UID) as (a, b):
+def a_deletion_is_not_done_while_the_user_has_processes(_):
+    with Site(2) as site, sharing(site, WITH_RARE_UID) as (a, b):
         for machine in (a, b):
             machine.serve().wait_same()
         with _running(b) as process:
