@@ -7,7 +7,7 @@
  * 2. It follows the changes, and its cost depends on them, not on the number of files. Only after a power cut, after a
  *    snapshot has replaced the state, or if history was compacted too early, all files are compared.
  * 3. Everything stays that cp -a preserves. Keys that cannot be file names, and files that the disk refuses, are
- *    left out.
+ *    left out. So are the keys of etcd's clients beyond a budget (mountd/copy/selection.h).
  * 4. It never shows a state that the node may not show, and does not go back to an older one.
  *
  * There are two trees (mountd/copy/target.h). A thread of its own updates the one that nobody uses, exchanges their

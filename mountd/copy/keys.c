@@ -123,6 +123,11 @@ bool keys_reach(const struct keys *keys, struct bytes key)
 	                                   is_directory ? key_compare_with_directory : key_compare) != NULL;
 }
 
+bool keys_have(const struct keys *keys, struct bytes key)
+{
+	return keys->count != 0 && bsearch(&key, keys->all, keys->count, sizeof key, key_compare) != NULL;
+}
+
 static struct bytes key_name(struct bytes key, size_t directory_size)
 {
 	struct bytes rest = bytes_from(key, directory_size);

@@ -36,6 +36,7 @@ enum err keys_read_renamed(struct kv_view *view, const struct keys_renames *rena
 /* Adds a copy of the key to a list in the arena. Call keys_sort() before using the list. */
 void keys_add(struct keys *keys, struct bytes key, struct arena *arena);
 void keys_sort(struct keys *keys);
+bool keys_have(const struct keys *keys, struct bytes key);
 /* Whether the list has this key or, for the key of a directory, any key below it. */
 bool keys_reach(const struct keys *keys, struct bytes key);
 

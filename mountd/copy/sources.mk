@@ -8,6 +8,7 @@ libcopy_a_SOURCES = \
 	mountd/copy/inode.c mountd/copy/inode.h \
 	mountd/copy/keys.c mountd/copy/keys.h \
 	mountd/copy/reserve.c mountd/copy/reserve.h \
+	mountd/copy/selection.c mountd/copy/selection.h \
 	mountd/copy/show.c \
 	mountd/copy/target.c mountd/copy/target.h \
 	mountd/copy/trouble.c mountd/copy/trouble.h \

@@ -14,6 +14,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "store/object/law.h"
 #include "tests/unit/unit.h"
 
 enum { CONTENT_BYTES_MAX = 4096, TEXT_BYTES_MAX = 64 << 20 };
@@ -31,6 +32,7 @@ int copied_begin(void **state)
 	AUTO_FREE char *data = memory_format("%s/data", copied->folder);
 	const struct replica_options options = {.name = "solo",
 	                                        .data_directory = data,
+	                                        .law = &object_law,
 	                                        .value_bytes_max = LIMIT_VALUE_BYTES_DEFAULT,
 	                                        .memory_bytes = 8 << 20};
 	assert_int_equal(replica_open(&options, &copied->replica), ERR_OK);
@@ -96,6 +98,7 @@ void copied_apply(struct copied *copied, const struct kv_op *ops, size_t count)
 void copied_die(struct follower *follower)
 {
 	target_close(&follower->target);
+	selection_fini(&follower->selection);
 	arena_fini(&follower->recent_arena);
 	free(follower->root);
 }

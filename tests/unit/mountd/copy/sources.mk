@@ -2,7 +2,8 @@
 COPY_TESTS = \
 	tests/unit/mountd/copy/test_crash \
 	tests/unit/mountd/copy/test_flush \
-	tests/unit/mountd/copy/test_follower
+	tests/unit/mountd/copy/test_follower \
+	tests/unit/mountd/copy/test_selection
 check_PROGRAMS += $(COPY_TESTS)
 EXHAUSTIVE_TESTS += $(COPY_TESTS)
 
@@ -13,3 +14,4 @@ COPY_TEST_LIBS = tests/unit/mountd/copy/libfixture.a libcopy.a libobject.a libso
 tests_unit_mountd_copy_test_follower_LDADD = $(COPY_TEST_LIBS)
 tests_unit_mountd_copy_test_crash_LDADD = $(COPY_TEST_LIBS)
 tests_unit_mountd_copy_test_flush_LDADD = $(COPY_TEST_LIBS)
+tests_unit_mountd_copy_test_selection_LDADD = $(COPY_TEST_LIBS)
