@@ -33,7 +33,7 @@ bool inflight_claim(struct inflight *inflight, uint64_t op)
 {
 	AUTO_UNLOCK pthread_mutex_t *held = mutex_hold(&inflight->mutex);
 	struct call *call = map_find(&inflight->calls, op);
-	if (!call || !call_move(call, CALL_WAITING, CALL_COMMITTED) || call->is_misnamed)
+	if (!call || !call_move(call, CALL_WAITING, CALL_COMMITTED) || call->needs_replay)
 		return false;
 	call->owes_events = call->req != NULL;
 	if (call->owes_events)

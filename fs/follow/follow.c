@@ -91,6 +91,18 @@ static struct kv_change fs_net_change(const struct kv_change *change, struct are
 	return net;
 }
 
+/* A file that has lost writes here is complete again once a command or another node has replaced its content. */
+static void fs_follow_rewrites(struct fs *fs, const struct kv_change *change, const struct note *note)
+{
+	if (note != NULL && (note->kind != NOTE_WRITE || change->proposer == replica_place(fs->replica).member_id))
+		return;
+	for (size_t i = 0; i < change->event_count; i++) {
+		const struct kv_event *event = &change->events[i];
+		if (event->type == KV_EVENT_PUT && event->has_prev && !kv_same_value(&event->prev, &event->record))
+			incomplete_clear(fs, event->record.id);
+	}
+}
+
 static void fs_follow(struct fs *fs, const struct kv_change *change)
 {
 	struct note decoded;
@@ -103,6 +115,8 @@ static void fs_follow(struct fs *fs, const struct kv_change *change)
 	cache_follow(fs->cache, change);
 	lock_table_changed(fs->locks, change);
 	remains_follow(fs, change);
+	if (incomplete_has_any(fs))
+		fs_follow_rewrites(fs, change, note);
 	replay_changing(fs->replay, change, note, fs_is_own(fs, note) ? REPLAY_OWN : REPLAY_REMOTE);
 	node_follow(fs->nodes, change, note, follow_deletion, fs);
 	replay_changed(fs->replay);

@@ -45,10 +45,26 @@ static bool key_is_new(const struct kv_change *change, const struct kv_event *ev
 	return event->record.create_revision == change->revision && !(event->has_prev && event->prev.is_hidden);
 }
 
+static bool event_replaces(const struct kv_event *event)
+{
+	return event->has_prev && event->prev.id != event->record.id;
+}
+
 static bool event_is_new(const struct kv_change *change, const struct kv_event *event)
 {
-	const struct kv_record *record = &event->record;
-	return key_is_new(change, event) || (event->has_prev && event->prev.id != record->id);
+	return key_is_new(change, event) || event_replaces(event);
+}
+
+/* Another object has taken the key. Returns the event that can follow to report its content. */
+static struct file_event file_events_add_replacement(const struct kv_event *event, struct file_events *file_events)
+{
+	struct file_event file = {.kind = HELPER_MAKE, .key = event->record.key, .record_id = event->record.id};
+	struct file_event replacement = file;
+	replacement.replaced_id = event->prev.id;
+	file_events_add(file_events, replacement);
+	file.kind = HELPER_CONTENT;
+	file.follows_replacement = true;
+	return file;
 }
 
 /* A file that was created, or whose content was replaced. `replaced` is the kind to report if the file existed
@@ -143,6 +159,13 @@ static void file_events_add_noted(const struct kv_change *change, const struct n
                                   struct file_events *file_events)
 {
 	const struct kv_event *put = event_of(change, KV_EVENT_PUT, note->path);
+	bool creates = note->kind == NOTE_CREATE || note->kind == NOTE_CREATE_WRITING;
+	if (creates && put != NULL && event_replaces(put)) { /* See fs/op/stand_in.h. */
+		struct file_event content = file_events_add_replacement(put, file_events);
+		content.kind = note->kind == NOTE_CREATE ? HELPER_CONTENT : HELPER_MODIFY;
+		file_events_add(file_events, content);
+		return;
+	}
 	switch (note->kind) {
 	case NOTE_CREATE:
 	case NOTE_WRITE:
@@ -250,12 +273,8 @@ static void file_events_add_put_file(const struct kv_change *change, const struc
 	struct attr attr = {0}, before;
 	bool is_new = event_is_new(change, event);
 	bool is_file = attr_of_file(record, &attr) != ERR_OK || S_ISREG(attr.mode);
-	if (event->has_prev && event->prev.id != record->id) {
-		struct file_event replacement = file;
-		replacement.replaced_id = event->prev.id;
-		file_events_add(file_events, replacement);
-		file.kind = HELPER_CONTENT;
-		file.follows_replacement = true;
+	if (event_replaces(event)) {
+		file = file_events_add_replacement(event, file_events);
 		if (is_file)
 			file_events_add(file_events, file);
 	} else if (is_new && !is_file) {

@@ -29,6 +29,7 @@ enum {
 	STAGE_CREATED_EXCL = 1 << 28,
 	STAGE_HAS_GUESTS = 1 << 27,
 	STAGE_INCOMPLETE = 1 << 26,
+	STAGE_HAS_GAP = 1 << 25,
 };
 
 static void working_copy_save(const struct working_copy *copy, struct buffer *buffer)
@@ -70,7 +71,8 @@ static void stage_save_content(const struct stage *stage, struct buffer *buffer)
 	buffer_put_sized(buffer, attr_encode(&stage->attr, &arena));
 	buffer_put_sized(buffer, stage->orphan.key);
 	buffer_put_varint(buffer, (uint64_t)stage->orphan.revision);
-	buffer_put_varint(buffer, stage->orphan.size);
+	/* Only an orphan has a size here, so a dirty buffer uses the field for its stand-in. */
+	buffer_put_varint(buffer, stage->state == STAGE_DIRTY ? stage->unsaved.stand_in : stage->orphan.size);
 	buffer_put_varint(buffer, (uint64_t)stage->content_revision);
 	working_copy_save(&stage->copy, buffer);
 }
@@ -83,7 +85,11 @@ static bool stage_load_content(struct stage *stage, struct cursor *cursor)
 	stage_set_attributes(stage, &attr);
 	bytes_replace(&stage->orphan.key, cursor_sized(cursor));
 	stage->orphan.revision = (int64_t)cursor_varint(cursor);
-	stage->orphan.size = cursor_varint(cursor);
+	uint64_t size_or_id = cursor_varint(cursor);
+	if (stage->state == STAGE_ORPHAN)
+		stage->orphan.size = size_or_id;
+	else if (size_or_id & KV_ID_OWN)
+		stage->unsaved.stand_in = size_or_id;
 	stage->content_revision = (int64_t)cursor_varint(cursor);
 	return working_copy_load(&stage->copy, cursor);
 }
@@ -107,8 +113,8 @@ static void stage_save(const struct stage *stage, struct buffer *buffer)
 	buffer_put_u8(buffer, (uint8_t)state);
 	buffer_put_u8(buffer, stage_flags(stage));
 	int more = (stage->unsaved.cut_off ? STAGE_CUT_OFF : 0) | (stage->created_excl ? STAGE_CREATED_EXCL : 0) |
-	           (stage->unsaved.has_guests ? STAGE_HAS_GUESTS : 0) |
-	           (stage->incomplete_until_ms > clock_steady_ms() ? STAGE_INCOMPLETE : 0);
+	           (stage->unsaved.has_guests ? STAGE_HAS_GUESTS : 0) | (stage->unsaved.has_gap ? STAGE_HAS_GAP : 0) |
+	           (stage->incomplete.until_ms > clock_steady_ms() ? STAGE_INCOMPLETE : 0);
 	buffer_put_u32(buffer, (uint32_t)(stage->unsaved.attr_set | more));
 	buffer_put_u32(buffer, (uint32_t)stage->failure);
 	buffer_put_u32(buffer, (uint32_t)stage->writer);
@@ -148,7 +154,9 @@ static bool stage_load_one(struct fs *fs, struct cursor *cursor)
 	if (stage->known_open)
 		writing_add(&fs->writing, node_record_id(fs->nodes, node), 0);
 	int more = (int)cursor_u32(cursor);
-	stage->unsaved.attr_set = more & ~(STAGE_CUT_OFF | STAGE_CREATED_EXCL | STAGE_HAS_GUESTS | STAGE_INCOMPLETE);
+	stage->unsaved.attr_set =
+	    more & ~(STAGE_CUT_OFF | STAGE_CREATED_EXCL | STAGE_HAS_GUESTS | STAGE_INCOMPLETE | STAGE_HAS_GAP);
+	stage->unsaved.has_gap = more & STAGE_HAS_GAP;
 	stage->unsaved.has_guests = more & STAGE_HAS_GUESTS;
 	stage->unsaved.cut_off = more & STAGE_CUT_OFF;
 	stage->created_excl = more & STAGE_CREATED_EXCL;
@@ -167,7 +175,7 @@ static bool stage_load_one(struct fs *fs, struct cursor *cursor)
 	if (state == STAGE_DIRTY)
 		dirty_list_add(fs->dirty_list, stage);
 	if (more & STAGE_INCOMPLETE)
-		stage_mark_incomplete(stage, clock_steady_ms() + STAGE_INCOMPLETE_MS);
+		incomplete_mark(stage);
 	stage_record_locked(stage);
 	return !cursor->bad;
 }

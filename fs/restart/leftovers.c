@@ -180,7 +180,7 @@ static int leftovers_check_file(struct fs *fs, const struct fuse_in_header *head
 	/* A service that keeps appending to its log must not prevent the rotation that makes it open the log again. */
 	if (request_is_change(header) && handle->stage != NULL &&
 	    (!handle->append || header->unique & REQUEST_IS_RESENT))
-		stage_mark_incomplete(handle->stage, clock_steady_ms() + STAGE_INCOMPLETE_MS);
+		incomplete_mark(handle->stage);
 	return EIO;
 }
 

@@ -41,9 +41,9 @@ bool recover_file_buffer(struct recovery *recovery, const Ledger__Record *record
 	if (recorded->deleted != NULL)
 		return buffer_recover_deleted(buffer, recorded->deleted);
 	uint64_t now_ms = clock_steady_ms();
-	uint64_t until_ms = recorded->is_unsaved ? now_ms + STAGE_INCOMPLETE_MS : recorded->incomplete_until_ms;
+	uint64_t until_ms = recorded->is_unsaved ? now_ms + INCOMPLETE_MS : recorded->incomplete_until_ms;
 	if (until_ms > now_ms && !HAS_BUG(INCOMPLETE_FILE_RENAMED))
-		stage_mark_incomplete(buffer, until_ms);
+		incomplete_mark_until(buffer, until_ms);
 	return true;
 }
 

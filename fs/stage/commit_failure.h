@@ -26,7 +26,7 @@ enum commit_fact {
 	COMMIT_IS_AWAITED = 1 << 2,
 	/* An earlier failure to save the same data has been reported already. */
 	COMMIT_WAS_REPORTED = 1 << 3,
-	/* A write(2) was refused with ENOSPC or EFBIG, so the data has a gap, and must never be saved. */
+	/* A write(2) was refused, so the data has a gap, and must not be saved. */
 	COMMIT_IS_INCOMPLETE = 1 << 4,
 	/* The writer has closed the file, or is closing it. */
 	COMMIT_ENDS_WRITING = 1 << 5,

@@ -83,18 +83,20 @@ bool commit_first_names(struct call *call)
 	       commit_first_name(call, new_parent, call->new_name, commit_first_resume);
 }
 
-/* The file is removed before it was ever committed: its open files keep the content. False: it may be in the store. */
+/* The file is removed before it was ever committed: its open files keep the content. False: the store may have a file
+ * with its name. */
 static bool stage_remove_new(struct stage *stage)
 {
 	bool is_new = node_look(stage->fs->nodes, stage->node, NULL).state == NODE_STAGED;
 	pthread_mutex_lock(&stage->mutex);
 	bool removes = is_new && stage->state == STAGE_DIRTY;
+	bool has_stand_in = stage->unsaved.stand_in != 0;
 	if (removes)
 		stage_move(stage, STAGE_ORPHAN);
 	pthread_mutex_unlock(&stage->mutex);
 	if (removes)
 		node_mark_gone(stage->fs->nodes, stage->node);
-	return removes;
+	return removes && !has_stand_in;
 }
 
 static void commit_first_resume_unlinked(struct call *call, int error)

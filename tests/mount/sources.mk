@@ -114,7 +114,9 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/failures/test_stops_together.py \
 	tests/mount/failures/test_survival.py \
 	tests/mount/files/test_burst.py \
+	tests/mount/files/test_current_reads.py \
 	tests/mount/files/test_emptied.py \
+	tests/mount/files/test_failed_saves.py \
 	tests/mount/files/test_far_reads.py \
 	tests/mount/files/test_listings.py \
 	tests/mount/files/test_local_certificate.py \
@@ -123,7 +125,6 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/files/test_mount_forms.py \
 	tests/mount/files/test_mount_point.py \
 	tests/mount/files/test_open_files.py \
-	tests/mount/files/test_open_reads.py \
 	tests/mount/files/test_own_changes.py \
 	tests/mount/files/test_paged_reads.py \
 	tests/mount/files/test_owners_convert.py \
