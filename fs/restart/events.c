@@ -9,8 +9,7 @@
 #include "fs/replay/replay_state.h"
 #include "fs/restart/sections.h"
 
-/* A step of this kind only carries the time of the last lost event, as the id of its object.
- * COMPAT 0.8.0: it expects the time here. To move it to a section of its own, release the reader before the writer. */
+/* A step of this kind only carries the time of the last lost event, as the id of its object. */
 #define KIND_OF_LOSS HELPER_READY
 
 static void place_save(const struct step_place *place, struct buffer *buffer)

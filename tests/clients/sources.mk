@@ -30,7 +30,6 @@ CLIENTS_TESTS_LONG = \
 	tests/clients/test_page_long.py \
 	tests/clients/test_prometheus_long.py \
 	tests/clients/test_upgrade.py \
-	tests/clients/test_upgrade_defaults.py \
 	tests/clients/test_upgrade_supervised.py \
 	tests/clients/test_upgrade_sync.py \
 	tests/clients/test_upgrade_watches.py \

@@ -53,25 +53,8 @@ def the_mount_outlasts_upgrades_downgrades_and_crashes(cluster):
     recorder.stop()
 
 
-def a_reload_keeps_the_mount_of_a_node_with_former_options(cluster):
-    """COMPAT 0.8.0: it sets the connection up with other flags for `reads = open`."""
-    node, old, new = _prepare(cluster)
-    node.options.update(reads="open", share_lease=True, reuse_directory_attributes=True)
-    _install(node, old)
-    save(node.start().wait_ready() / "kept", "content")
-    with open(node / "kept", encoding="ascii") as file:
-        for program in new, new, old:
-            restarts.wait_settled(node)
-            _install(node, program)
-            sh(" ".join(node.command(reload=True)))
-            restarts.wait_settled(node)
-            restarts.crash(node)
-            expect(os.pread(file.fileno(), 100, 0) == b"content", f"the file stays open under {program}")
-
-
 def a_downgrade_keeps_a_mount_of_this_release(cluster):
     node, old, new = _prepare(cluster)
-    node.options.update(reads=None)
     _install(node, new)
     save(node.start().wait_ready() / "kept", "content")
     with open(node / "kept", encoding="ascii") as file:
@@ -84,5 +67,5 @@ def a_downgrade_keeps_a_mount_of_this_release(cluster):
 
 if __name__ == "__main__":
     run(Cluster(3, starts=False, supervise=True), the_mount_outlasts_upgrades_downgrades_and_crashes,
-        a_reload_keeps_the_mount_of_a_node_with_former_options, a_downgrade_keeps_a_mount_of_this_release,
+        a_downgrade_keeps_a_mount_of_this_release,
         needs=["git", "autoreconf"], prepare=former.programs)

@@ -393,11 +393,11 @@ if __name__ == "__main__":
     if "--table" in sys.argv:
         run(Cluster(2), print_table, flags=["--table"])
     else:
-        options = {"reads": kind for kind in ("local", "open") if f"--{kind}" in sys.argv}
+        options = {"reads": "local"} if "--local" in sys.argv else {}
         run(Cluster(2, **options), each_change_raises_the_same_events_as_on_tmpfs,
             changes_by_clients_raise_the_events_of_their_result,
             a_change_by_a_client_of_this_node_raises_events, a_local_change_raises_its_events_once,
             a_read_after_the_event_returns_the_new_content, a_close_is_reported_when_the_writer_closes_the_file,
             a_close_does_not_overtake_the_last_save, a_close_is_reported_after_a_restart_in_place,
-            a_node_that_dies_closes_its_files, flags=["--local", "--open"],
+            a_node_that_dies_closes_its_files, flags=["--local"],
             seconds=600)  # each comparison starts two recorders

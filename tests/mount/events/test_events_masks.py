@@ -36,6 +36,6 @@ def a_file_with_a_lease_raises_modify(cluster):
 
 
 if __name__ == "__main__":
-    options = {"reads": kind for kind in ("local", "open") if f"--{kind}" in sys.argv}
+    options = {"reads": "local"} if "--local" in sys.argv else {}
     run(Cluster(2, **options), programs_with_a_mask_get_the_same_events, a_file_with_a_lease_raises_modify,
-        flags=["--local", "--open"], seconds=600)
+        flags=["--local"], seconds=600)

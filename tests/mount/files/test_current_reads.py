@@ -1,27 +1,21 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""--reads=open is still accepted, and programs open the newest files with it.
+"""By default, programs see the newest files and permissions, even if the kernel has cached older ones.
 
 The replay of the reading node is stopped, so it does not correct the kernel's caches.
 """
 
 import errno
 import fcntl
-import itertools
 import os
 import struct
-import time
 
 from lib import watched
 from lib.cluster import Cluster
-from lib.harness import Worker, errno_of, expect, load, save, sh, until
-from lib.restarts import restart
+from lib.harness import Worker, errno_of, expect, load, save, until
 from lib.runner import run
 
 ALICE = 1000
-ROUNDS = 8
-RESTARTS = 5
-CACHE_SECONDS = 1
 READERS, REPLACEMENTS = 4, 100
 
 
@@ -129,20 +123,6 @@ def the_directory_that_is_there_now_is_listed(cluster):
         expect(listed == os.listdir(there / "d"), f"after {change.__name__}, the listing is {listed}")
 
 
-def an_open_that_failed_does_not_excuse_the_next_one(cluster):
-    writer, reader = cluster.followers()
-    there, here = prepared(writer, reader, "excuse")
-    save(there / "d/fresh", "old")
-    os.chmod(there / "d", 0o775)
-    expect(opened(here / "d/missing") == "ENOENT", "the second walk ends without an open")
-    os.stat(here / "d/fresh")
-    with reader.without_replay():
-        save(there / "d/new", "the new content")
-        os.rename(there / "d/new", there / "d/fresh")
-        seen = opened(here / "d/fresh")
-    expect(seen == opened(there / "d/fresh"), f"the file is {seen}")
-
-
 def a_path_without_names_opens_the_file_as_it_is_now(cluster):
     """Like a bind mount of one file, with which containers get their configuration."""
     writer, reader = cluster.followers()
@@ -219,19 +199,6 @@ def permissions_count_where_the_path_begins(cluster):
     os.close(fd)
 
 
-def attributes_follow_soon_without_events(cluster):
-    writer, reader = cluster.followers()
-    there, here = prepared(writer, reader, "soon")
-    with reader.without_replay():
-        os.chmod(there / "d/file", 0o600)
-        ends = time.monotonic() + CACHE_SECONDS + 0.05  # the kernel counts in ticks
-        while True:
-            begun = time.monotonic()
-            if os.stat(here / "d/file").st_mode & 0o777 == 0o600:
-                break
-            expect(begun < ends, "the kernel shows the old mode for too long")
-
-
 def readers_of_a_changing_path_get_no_error(cluster):
     writer, reader = cluster.followers()
     there, here = prepared(writer, reader, "busy")
@@ -251,20 +218,6 @@ def readers_of_a_changing_path_get_no_error(cluster):
     expect(seen and not {found for found in seen if isinstance(found, str)}, f"the readers got {set(seen)}")
 
 
-def a_second_walk_survives_a_restart_in_place(cluster):
-    """After a restart every path is outdated, so the next restart comes in the middle of second walks."""
-    writer, reader = cluster.followers()
-    _, here = prepared(writer, reader, "restarts")
-    seen, numbers = set(), itertools.count()
-    workers = [Worker(lambda: seen.add(errno_of(load, here / "d/file"))) for _ in range(READERS)]
-    workers.append(Worker(lambda: seen.add(errno_of(save, here / f"d/{next(numbers)}", ""))))
-    for _ in range(RESTARTS):
-        restart(reader)
-    for worker in workers:
-        worker.stop()
-    expect(0 in seen and errno.ESTALE not in seen, f"the programs got the errors {seen}")
-
-
 def fanotify_opens_the_file_of_an_event(cluster):
     writer, reader = cluster.followers()
     there, here = prepared(writer, reader, "marked")
@@ -276,31 +229,9 @@ def fanotify_opens_the_file_of_an_event(cluster):
     os.close(fd)
 
 
-def whoever_watches_gets_the_event(cluster):
-    writer, reader = cluster.followers()
-    watched.prepare(writer / "watched", ROUNDS)
-    sh(f"ls -lR {reader / 'watched'}")
-    missed = watched.missed_events(reader / "watched", writer / "watched", ROUNDS, 2, 1)
-    expect(not missed, "missed events:\n" + "\n".join(missed))
-
-
-def a_node_that_is_cut_off_soon_shows_nothing(cluster):
-    alone, others = cluster[1], [cluster[2], cluster[3]]
-    _, here = prepared(others[0], alone, "alone")
-    for node in others:
-        node.kill()
-    until(lambda: errno_of(os.stat, here / "d/file") == errno.EIO, 30, "the caches have expired")
-    expect(opened(here / "d/file") == "EIO" and errno_of(os.listdir, alone.mount) == errno.EIO, "reads fail")
-    expect(load(alone / ".etcfs/health"), "the health can be read")
-    cluster.start()
-
-
 if __name__ == "__main__":
-    run(Cluster(3, reads="open"), a_file_is_opened_as_it_is_now,
-        a_file_is_made_in_the_directory_that_is_there_now, a_name_that_was_removed_can_be_made_at_once,
-        the_directory_that_is_there_now_is_listed, an_open_that_failed_does_not_excuse_the_next_one,
+    run(Cluster(3), a_file_is_opened_as_it_is_now, a_file_is_made_in_the_directory_that_is_there_now,
+        a_name_that_was_removed_can_be_made_at_once, the_directory_that_is_there_now_is_listed,
         a_path_without_names_opens_the_file_as_it_is_now, permissions_count_where_the_path_begins,
-        a_lock_shows_what_its_last_holder_has_saved,
-        permissions_count_at_once, attributes_follow_soon_without_events, readers_of_a_changing_path_get_no_error,
-        a_second_walk_survives_a_restart_in_place,
-        fanotify_opens_the_file_of_an_event, whoever_watches_gets_the_event, a_node_that_is_cut_off_soon_shows_nothing)
+        a_lock_shows_what_its_last_holder_has_saved, permissions_count_at_once, readers_of_a_changing_path_get_no_error,
+        fanotify_opens_the_file_of_an_event)
