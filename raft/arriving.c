@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Signs of life on a slow link. A large message can take longer than an election timeout to send, and heartbeats or
- * their answers wait behind it. So its bytes keep the receiver's timers from expiring, and the receiver tells the sender
- * that it is getting them.
+ * their answers wait behind it. So its bytes keep the receiver's timers from expiring, and the receiver tells the
+ * sender that it is getting them.
  *
  * The bytes may have left their sender long ago, and belong to no round. So they confirm no read and renew no lease.
  */

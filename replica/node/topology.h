@@ -4,9 +4,9 @@
  * depend on the number of learners. It answers any other member on the connection that this member has dialled, so the
  * two need not agree on who votes.
  *
- * A learner dials other learners only while it has no leader. The voters that it knows may all be gone, and the new ones
- * may not dial it: it has moved, was removed, or is behind a firewall. So it probes the members in turn, and dials the
- * leaders they name.
+ * A learner dials other learners only while it has no leader. The voters that it knows may all be gone, and the new
+ * ones may not dial it: it has moved, was removed, or is behind a firewall. So it probes the members in turn, and dials
+ * the leaders they name.
  *
  * Does no I/O. Not thread-safe.
  */

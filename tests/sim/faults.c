@@ -370,10 +370,8 @@ static void faults_dispatch(struct cluster *cluster, enum fault fault, struct ai
 		faults_isolate(cluster, aim.target);
 		break;
 	case FAULT_HALVES:
-		faults_part(cluster, random_next(dice), 0);
-		break;
 	case FAULT_ISLANDS:
-		faults_part(cluster, random_next(dice), aim.target);
+		faults_part(cluster, random_next(dice), fault == FAULT_ISLANDS ? aim.target : 0);
 		break;
 	case FAULT_ONE_WAY:
 		faults_cut(cluster, aim.target, aim.a);

@@ -370,7 +370,7 @@ static void faults_check_slow_links(void)
 	unsigned node = faults_pick();
 	world_say(0, "slow links");
 	plan.client_us = 0;
-	/* As in a stream, no frame is late or overtakes another from now on. Either can make a leader send more entries. */
+	/* From now on, no frame is late or overtakes another. Either could make a leader send more entries. */
 	network_silence(0);
 	network_weather()->delay_us_max = 0;
 	world_run(world_now_us() + WORLD_S, NULL);
