@@ -20,7 +20,6 @@ struct kv_author;
 struct kv_directory;
 struct kv_event;
 struct kv_record;
-struct kv_txn;
 struct kv_view;
 
 /* The state that is asked about: of a view, or between two commands. The values of records may be left out.
@@ -98,6 +97,3 @@ bool kv_reader_knows(struct kv_reader *reader, struct bytes start, struct bytes 
 /* May the caller get the event, with its record? `start`: the same. */
 bool kv_reader_hears(struct kv_reader *reader, struct bytes start, const struct kv_event *event);
 void kv_reader_free(struct kv_reader *reader); /* may be NULL */
-
-/* Do the permissions in the view allow both branches? False in doubt, such as for very many keys. */
-bool kv_surely_permits(struct kv_view *view, const struct caller *caller, const struct kv_txn *txn);

@@ -9,7 +9,7 @@
 #include "base/buffer.h"
 #include "base/cursor.h"
 
-/* The first byte of our own tokens. Releases up to 0.4.0 know only the first form. */
+/* The first byte of our own tokens. */
 enum { TOKEN_FORM_ED25519 = 2, TOKEN_FORM_P256 = 3 };
 
 /* ---- text: RFC 4648 §5, without padding ---- */

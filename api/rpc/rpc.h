@@ -9,7 +9,6 @@
 #include "api/rpc/call.h"
 #include "api/rpc/counts.h"
 #include "api/rpc/delivery.h"
-#include "api/rpc/forecast.h"
 #include "api/rpc/gate.h"
 #include "api/rpc/gathering.h"
 #include "api/rpc/members.h"

@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/change/plan.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 
 #include "api/control/scope.h"
 #include "base/proto.h"
-#include "cli/change/former.h"
 #include "cli/common/tree_client.h"
 #include "cli/local/local.h"
 
@@ -48,8 +46,8 @@ static Etcfs__Control__ApplyFile *plan_copy(const Etcfs__Control__ApplyFile *fil
 	return memcpy(arena_take(arena, sizeof *file), file, sizeof *file);
 }
 
-/* Fetches the attributes of the files that the change writes, as they are at `when`. */
-static enum cli_exit plan_fetch(const struct plan *plan, const char *when, struct change_files *ret_files)
+/* Fetches the present attributes of the files that the change writes. */
+static enum cli_exit plan_fetch(const struct plan *plan, struct change_files *ret_files)
 {
 	const struct change *change = plan->change;
 	struct tree_keys keys = {.path = plan->top,
@@ -58,12 +56,12 @@ static enum cli_exit plan_fetch(const struct plan *plan, const char *when, struc
 	for (size_t at = 0; at < change->result.count; at++) {
 		const Etcfs__Control__PlannedChange *one = change->result.changes[at];
 		bool is_absent = one->kind == ETCFS__CONTROL__PLANNED_KIND__removed ||
-		                 (one->kind == ETCFS__CONTROL__PLANNED_KIND__added && when == NULL);
+		                 one->kind == ETCFS__CONTROL__PLANNED_KIND__added;
 		if (!is_absent && scope_holds(change->path, proto_bytes(one->key)))
 			keys.all[keys.count++] = proto_bytes(one->key);
 	}
 	qsort(keys.all, keys.count, sizeof *keys.all, plan_order_keys);
-	TRY_EXIT(tree_list_some(change->invocation, &keys, when, change->arena, &listing));
+	TRY_EXIT(tree_list_some(change->invocation, &keys, NULL, change->arena, &listing));
 	Etcfs__Control__ApplyFile **files = arena_zero(change->arena, listing.count + 1, sizeof(void *));
 	for (size_t at = 0; at < listing.count; at++) {
 		const Etcfs__Control__TreeEntry *entry = listing.entries[at];
@@ -83,21 +81,18 @@ static enum cli_exit plan_fetch(const struct plan *plan, const char *when, struc
 
 /* Returns the file as it will be stored, or NULL if that is unknown. A directory that exists only through its keys has
  * no attributes, so a listing lacks it. */
-static Etcfs__Control__ApplyFile *plan_find_wanted(const struct change *change, struct change_files files,
-                                                   const Etcfs__Control__PlannedChange *one,
-                                                   const Etcfs__Control__ApplyFile *now)
+static Etcfs__Control__ApplyFile *plan_find_wanted(const struct change *change,
+                                                   const Etcfs__Control__PlannedChange *one)
 {
 	const Etcfs__Control__ApplyFile bare = {.base = PROTO_BASE(etcfs__control__apply_file),
 	                                        .mode = PLAN_BARE_DIRECTORY_MODE};
 	struct bytes name = plan_name_of(change->path, proto_bytes(one->key));
-	const Etcfs__Control__ApplyFile *found = plan_find_file(files, name), *result = one->result;
+	const Etcfs__Control__ApplyFile *found = plan_find_file(change->files, name), *result = one->result;
 	if (found == NULL && result == NULL && scope_trim(name).size == name.size)
 		return NULL;
 	Etcfs__Control__ApplyFile *wanted = plan_copy(found ?: &bare, change->arena);
-	if (result == NULL) {
-		former_predict(change, now, wanted);
+	if (result == NULL)
 		return wanted;
-	}
 	wanted->mode = result->mode;
 	wanted->uid = result->uid;
 	wanted->gid = result->gid;
@@ -109,14 +104,12 @@ static Etcfs__Control__ApplyFile *plan_find_wanted(const struct change *change, 
 enum cli_exit plan_read(const struct change *change, struct plan *ret_plan)
 {
 	struct arena *arena = change->arena;
-	struct change_files present = change->present, future = change->files;
+	struct change_files present = change->present;
 	struct plan plan = {.change = change,
 	                    .top = arena_dup_string(arena, scope_trim(change->path)),
 	                    .files = arena_zero(arena, change->result.count + 1, sizeof *plan.files)};
 	if (present.count == 0)
-		TRY_EXIT(plan_fetch(&plan, NULL, &present));
-	if (change->past_revision != 0 && former_has_planned(change))
-		TRY_EXIT(plan_fetch(&plan, arena_format(arena, "%" PRId64, change->past_revision), &future));
+		TRY_EXIT(plan_fetch(&plan, &present));
 	for (size_t at = 0; at < change->result.count; at++) {
 		const Etcfs__Control__PlannedChange one = *change->result.changes[at];
 		struct bytes key = proto_bytes(one.key);
@@ -127,7 +120,7 @@ enum cli_exit plan_read(const struct change *change, struct plan *ret_plan)
 		bool is_removed = one.kind == ETCFS__CONTROL__PLANNED_KIND__removed;
 		if (!is_removed) {
 			file.now = plan_find_file(present, plan_name_of(change->path, key));
-			file.wanted = plan_find_wanted(change, future, &one, file.now);
+			file.wanted = plan_find_wanted(change, &one);
 		}
 		if (is_removed || file.wanted != NULL)
 			plan.files[plan.count++] = file;

@@ -5,7 +5,6 @@
 
 #include "base/proto.h"
 #include "cli/change/change.h"
-#include "cli/change/former.h"
 #include "client/node/client.h"
 
 /* All responses have these fields, under the same names. */
@@ -56,10 +55,6 @@ static enum cli_exit apply_send(struct change *change, enum change_step step)
 {
 	Etcfs__Control__ApplyRequest *request = change->request;
 	request->dry_run = step == CHANGE_PLAN;
-	TRY_EXIT(request_send_files(change, "apply"));
-	if (step == CHANGE_COMMIT || request->archive || !former_has_planned(change))
-		return EXIT_OK;
-	TRY_EXIT(former_limit_modes(change, request));
 	return request_send_files(change, "apply");
 }
 
@@ -69,7 +64,7 @@ struct change change_of_apply(const struct invocation *invocation, Etcfs__Contro
 	request->uid = geteuid();
 	request->gid = getegid();
 	return (struct change){CHANGE_OF(apply_send, request), .shown = &request->shown,
-	                       .files = {request->files, request->n_files}, .keeps_owners = !request->archive};
+	                       .files = {request->files, request->n_files}};
 }
 
 static enum cli_exit amend_send(struct change *change, enum change_step step)
@@ -109,8 +104,7 @@ struct change change_of_import(const struct invocation *invocation, Etcfs__Contr
                                struct arena *arena)
 {
 	return (struct change){CHANGE_OF(import_send, request), .shown = &request->shown,
-	                       .files = {request->files, request->n_files}, .keeps_unknown = request->keeps_attributes,
-	                       .goes_back = true};
+	                       .files = {request->files, request->n_files}, .goes_back = true};
 }
 
 /* ---- restore ---- */

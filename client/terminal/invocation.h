@@ -48,7 +48,7 @@ struct invocation {
 	bool receive_only, staged, all, allow_system_file;
 	bool with_secrets, users, wait, forget, observers, trust_observers;
 	bool publish, former;
-	bool keep_modes, history, etcd, bare, patch, edits, revisions;
+	bool history, etcd, bare, patch, edits, revisions;
 	bool is_named
 	    [COMMAND_OPTION_IDS_MAX]; /* By enum option_id: the option was given, even if as "--restart=false". */
 	bool takes_local;             /* the command has --local */

@@ -133,7 +133,7 @@ def the_command_line_works_with_a_former_daemon(versions):
     versions.session(versions.former, versions.former).expect_like(versions.session(BUILDDIR, versions.former))
 
 
-def a_copy_widens_no_access_if_either_side_is_new(versions):
+def a_copy_widens_no_access_across_releases(versions):
     for commands, daemon in (versions.former, BUILDDIR), (BUILDDIR, versions.former):
         with versions.node(daemon) as node:
             etcfs = f"{commands}/etcfs --data-dir {node.data}"
@@ -143,12 +143,13 @@ def a_copy_widens_no_access_if_either_side_is_new(versions):
             modes = [os.stat(node / "app" / name).st_mode & 0o777 for name in ("key", "sub", "sub/file")]
             expect(modes == [0o600, 0o755, 0o644] and load(node / "app/key") == "new\n", f"{etcfs}: {modes}")
             save(node.folder / "checkout/sub/secret", "new")
-            sh(f"setfacl -d -m o::- app/sub; {apply}; umask 077; {etcfs} put /app/put x", cwd=node.mount, status=None)
-            public = sh("find app/sub/secret app/put -perm -o+r 2>/dev/null", cwd=node.mount, status=None).split()
-            expect(public == (["app/put"] if commands == versions.former else []), f"{etcfs}: {public}")
+            sh(f"setfacl -d -m o::- app/sub; {apply}; umask 077; {etcfs} put /app/put x", cwd=node.mount)
+            sh(f"umask 077; echo x | VISUAL= EDITOR='cat >' {etcfs} edit /app/edited")
+            public = sh("find app/sub/secret app/put app/edited -perm -o+r", cwd=node.mount)
+            expect(not public, f"{etcfs}: {public}")
 
 
 if __name__ == "__main__":
     run(Versions(), a_former_command_line_works_with_the_daemon, the_command_line_works_with_a_former_daemon,
-        a_copy_widens_no_access_if_either_side_is_new, needs=["git", "autoreconf", "setfacl"],
+        a_copy_widens_no_access_across_releases, needs=["git", "autoreconf", "setfacl"],
         prepare=former.programs)

@@ -236,7 +236,6 @@ static void world_survey(struct world *world, struct stages_machine *ret_machine
 		struct machine *machine = &world->machines[at];
 		Etcfs__Control__Followed *followed = &machine->followed;
 		Etcfs__Control__MachineReport report = ETCFS__CONTROL__MACHINE_REPORT__INIT;
-		report.has_gate = true;
 		report.paths = &followed;
 		report.n_paths = 1;
 		followed->has_answered = machine->answered == world->question;

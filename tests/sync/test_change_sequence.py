@@ -297,9 +297,8 @@ def a_private_source_closes_its_destination_after_a_question(site):
         said = machine.sh(f"chmod 750 {trial.places['new']}; {apply}", 1)
         expect("--yes" in said and "chmod" in said, said)
         trial.expect_unchanged(said)
-        for option, mode in ("--keep-modes", 0o2775), ("--yes", 0o2770):
-            said = machine.sh(f"{apply} {option}")
-            expect(trial.mounted.stat().st_mode & 0o7777 == mode, f"{option}: {said}")
+        said = machine.sh(f"{apply} --yes")
+        expect(trial.mounted.stat().st_mode & 0o7777 == 0o2770, said)
 
 
 def a_rename_in_an_editor_gains_no_reader(site):
@@ -378,17 +377,6 @@ def each_kind_of_new_reader_is_named(site):
         said = site[1].etcfs("restore", "--dry-run", "--at", revisions[0], "/app")
         found = dict(re.findall(r"/app/(\w+) becomes readable by ([\w ]+\w)", said))
         expect(found == {name: case[2] for name, case in cases.items() if case[2]}, said)
-
-
-def a_deployment_can_keep_the_modes(site):
-    with site.machines(1) as (machine,):
-        trial = _Trial(machine, COMMANDS["apply"], "install -m 755 /dev/null {mounted}/new", "rm {mounted}/new; "
-                       "chmod 774 $FILE")
-        trial.run("--keep-modes --archive", 2)
-        said = trial.run("--keep-modes")
-        trial.expect_changed(said)
-        modes = [os.stat(path).st_mode & 0o777 for path in (trial.file, trial.mounted / "new")]
-        expect(modes == [0o774, 0o755] and "warning" not in said, f"only a new file gets its local mode: {said}")
 
 
 if __name__ == "__main__":

@@ -127,8 +127,7 @@ static struct stages_machine coordinator_judge(const struct machine *machine)
 {
 	const struct stages_change change = {coordinator_plan(), coordinator_changes, NULL};
 	Etcfs__Control__Followed followed = *machine->report, *paths[] = {&followed};
-	const Etcfs__Control__MachineReport report = {
-	    .paths = paths, .n_paths = 1, .trouble = (char *)"", .has_gate = true};
+	const Etcfs__Control__MachineReport report = {.paths = paths, .n_paths = 1, .trouble = (char *)""};
 	followed.key = proto_data(bytes_of_string(world.setup.key));
 	followed.is_connected = machine->serves;
 	followed.is_staged = synced_is_staged(&machine->synced);

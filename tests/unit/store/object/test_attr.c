@@ -159,7 +159,7 @@ static void a_copy_gives_no_reader_writer_or_privilege(void **state)
 	assert_int_equal(copied(S_IFREG, 04755, 0755), 0755);
 	assert_int_equal(copied(S_IFDIR, 0744, 0777), 0744);
 	assert_int_equal(copied(S_IFDIR, 03777, 0777), 03777);
-	for (uint32_t mode = 0; mode <= ALLPERMS; mode++) /* --keep-modes relies on this. */
+	for (uint32_t mode = 0; mode <= ALLPERMS; mode++)
 		assert_int_equal(copied(S_IFREG, mode, mode), mode);
 }
 
