@@ -22,14 +22,16 @@ struct caller {
 	uint32_t uid, gid;
 	const uint32_t *groups; /* in addition to gid */
 	size_t group_count;
+	/* On the mount, a container's fixed id (base/idmap.h) can stand for the same local user. 0: there is none. */
+	uint32_t fixed_uid;
 	/* The user of etcd who has logged in, or the common name in the client's certificate. Empty: neither. */
 	struct bytes name;
 	bool is_certified;     /* the client has a certificate of the clients' CA */
 	bool opens_kubernetes; /* that certificate is named "kubernetes", or comes from an external CA */
 	/* The client uses etcd's API. If users are enabled, its roles count, and not the permissions of files. */
 	bool obeys_roles;
-	/* Only for messages: why a local client with uid 0 counts as a stranger. NULL: it is no such client. */
-	const char *unlike_root;
+	/* Only for messages: why a client on this machine counts as a stranger. NULL: it is no such client. */
+	const char *why_anonymous;
 	struct login_user login; /* only of a user of this machine, and only for the history: it gives no rights */
 };
 
@@ -37,6 +39,11 @@ struct caller {
 static inline bool caller_is_judged(const struct caller *caller)
 {
 	return caller->kind == CALLER_STRANGER || (caller->kind == CALLER_CLIENT && caller->uid != 0);
+}
+
+static inline bool caller_is_user(const struct caller *caller, uint32_t uid)
+{
+	return caller->uid == uid || (caller->fixed_uid != 0 && caller->fixed_uid == uid);
 }
 
 static inline bool caller_is_of_group(const struct caller *caller, uint32_t gid)

@@ -23,6 +23,8 @@ struct aside_work {
 
 /* `threads_max` is ASIDE_THREADS_MAX, or fewer. */
 struct aside *aside_new(struct reactor *reactor, size_t threads_max);
+/* The same for frequent work that takes less time than starting a thread. A thread waits a second for more. */
+struct aside *aside_new_lingering(struct reactor *reactor, size_t threads_max);
 /* Waits until all work is done and its `then` is posted. */
 void aside_wait(struct aside *aside);
 void aside_free(struct aside *aside); /* calls aside_wait() first */

@@ -5,8 +5,9 @@
  *
  * The kernel does not know the groups of a TCP client. So they are those that the system's databases give the user. The
  * databases may ask a network, so another thread asks them, and the result is kept for a minute. Another
- * thread also finds the process behind each TCP connection of uid 0 (api/service/holder.h), which is root only if that
- * process is not in a container. All on the api role.
+ * thread also finds the process behind each TCP connection (api/service/holder.h). A container with the host's network
+ * reaches the port with ids of its own choice, so it is a stranger. It reaches a Unix socket only if an administrator
+ * has given it that socket. All on the api role.
  */
 #pragma once
 
@@ -20,8 +21,7 @@ enum {
 
 /* Embedded in a connection that waits for its client. */
 struct client_wait {
-	LIST_ENTRY(client_wait) next;
-	struct client_search *search;                                             /* set by clients_find() */
+	struct client_check *check;                                               /* set by clients_find() */
 	void (*found)(struct client_wait *wait, struct credentials *credentials); /* gets a reference */
 };
 

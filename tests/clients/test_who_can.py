@@ -47,11 +47,11 @@ WITHOUT_USERS = [
     Caller("a certificate from `etcfs cert`", "n1", "https", USER, "alice"),
     *_certificates("the certificate `kubernetes`", "kubernetes"),
     Caller("the certificate `kubernetes`", "n1", "https", USER, "kubernetes"),
-    Caller("root in a container, over TCP", "n2", "http", 0),  # n2 cannot see the process, which counts the same
+    Caller("any user in a container, over TCP", "n2", "http", 0),  # n2 cannot see the process, which is the same
     *_certificates("a certificate from an external CA", "kubeadm", "pretender"),
     *_certificates("an administrator's certificate", "admin", "named"),
     *_local("root on a member", "n1", 0, "http", "unix", "control"),
-    *_local("root on a member", "n2", DAEMON, "http", "control"),
+    *_local("root on a member", "n2", DAEMON, "control"),  # Over TCP, n2 could not see this script's process.
     *_certificates("a read-only member's certificate", "n4"),
     Caller("a read-only member's certificate", "n2", "https", None, "n4"),
     *_local("root on a read-only member", "n4", 0, "http", "control"),

@@ -381,20 +381,27 @@ static void the_client_of_a_unix_socket_has_its_groups(void **state)
 	assert_int_equal(status, 0);
 }
 
+static struct credentials *known;
+
+static void other_is_found(struct client_wait *wait, struct credentials *credentials)
+{
+	known = credentials;
+}
+
 static void groups_are_looked_up_once(void **state)
 {
 	int end, listener = listening("::1");
 	struct route route = {"::1", "::1", 0, port_of(listener)};
-	struct client_wait first = {.found = client_is_found}, second = first, third = first;
+	struct client_wait first = {.found = client_is_found}, second = first, third = {.found = other_is_found};
 	only_root();
 	pid_t one = as_nobody(connect_along, &route, &end);
 	int fd = accepted(listener);
 	assert_null(clients_find(clients, fd, &first));
 	assert_null(clients_find(clients, fd, &second));
+	assert_null(clients_find(clients, fd, &third));
 	clients_forget(&first); /* its connection is closed */
 	clients_stop(clients);
 	reactor_settle(reactor);
-	struct credentials *known = clients_find(clients, fd, &third);
 	assert_ptr_equal(known, found);
 	assert_int_equal(known->caller.gid, NOBODY);
 	credentials_unref(known);
