@@ -55,6 +55,12 @@ enum kv_want {
 	KV_WANT_RECALL, /* read an old record of an object that does not have this key any more */
 };
 
+/* What a new key or directory gets from its directory. */
+struct kv_inherited {
+	struct bytes attr; /* It is empty if the key needs no attributes. */
+	bool is_private;   /* Some users may not read it, so clients must not share it. */
+};
+
 struct kv_law {
 	/* May the caller look up names in this directory? All above it count, too. The directory exists, or it is the
 	 * first that the caller would make. */
@@ -77,6 +83,11 @@ struct kv_law {
 	void (*follow_users)(bool are_enabled);
 	/* Sets the ids of `owner` from the attributes of this directory. NULL: directories have no owners. */
 	void (*find_owner)(const struct kv_record *marker, struct kv_author *owner);
+	/* What a new key of `author` inherits from the attributes of its directory. NULL: keys inherit nothing. */
+	struct kv_inherited (*inherit)(struct bytes key, struct bytes directory_attr, const struct kv_author *author,
+	                               struct arena *arena);
+	/* Whether these attributes are still those that `inherit` has returned. NULL if `inherit` is. */
+	bool (*is_inherited)(struct bytes attr);
 };
 
 /* May the caller read what the view has at the key? If `then` is not NULL, it is the key's record at an older revision,

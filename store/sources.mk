@@ -79,6 +79,7 @@ libstore_a_SOURCES = \
 	store/txn/compare.c \
 	store/txn/convert.c store/txn/convert.h \
 	store/txn/core.h \
+	store/txn/inherit.c store/txn/inherit.h \
 	store/txn/lease.c store/txn/lease.h \
 	store/txn/member.c store/txn/member.h \
 	store/txn/move.c \

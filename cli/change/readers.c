@@ -30,7 +30,7 @@ struct readers {
 bool readers_is_locked_out(uint32_t id)
 {
 	return idmap_of_cluster.is_on ? id > IDMAP_NUMBER_FIRST && id <= IDMAP_NUMBER_FIRST + IDMAP_ID_MAX
-	                              : idmap_is_hash(id);
+	                              : idmap_is_hash(id) || idmap_is_fixed(id);
 }
 
 /* Returns the first name that `others` lacks, or NULL. */

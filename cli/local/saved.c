@@ -164,7 +164,8 @@ static enum cli_exit saved_attributes(const struct kv_record *record, struct are
 		return saved_fail(err);
 	/* If the files go to a cluster with names, its setting applies. So a number from an older backup stays a
 	 * number, and does not get the name of whichever account has it here. */
-	*attr = owners_translate(attr, idmap_local, idmap_of_cluster.is_on ? &idmap_of_cluster : &saved_owners, arena);
+	*attr = idmap_of_cluster.is_on ? owners_translate(attr, idmap_reversible, &idmap_of_cluster, arena)
+	                               : owners_translate(attr, idmap_local, &saved_owners, arena);
 	struct cursor cursor = cursor_over(attr->xattrs);
 	while (!cursor.bad && cursor.rest.size != 0) {
 		Etcfs__Control__Xattr *xattr = arena_take(arena, sizeof *xattr);

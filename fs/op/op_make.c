@@ -6,8 +6,17 @@
 #include "fs/call/call.h"
 #include "fs/stage/stage.h"
 #include "fs/op/moved.h"
+#include "fs/op/new_owner.h"
 #include "fs/op/op.h"
 #include "store/object/sync_owner.h"
+
+void make_set_owner(struct make *make, const struct call *call)
+{
+	const struct fuse_ctx *context = fuse_req_ctx(call->req);
+	struct new_owner owner = {.fs = call->fs, .req = call->req};
+	make->uid = new_owner_translate(&owner, IDMAP_USER, context->uid);
+	make->gid = new_owner_translate(&owner, IDMAP_GROUP, context->gid);
+}
 
 enum verdict make_plan(struct call *call, const struct make *make, struct kv_view *view, struct plan *plan)
 {
@@ -22,8 +31,8 @@ enum verdict make_plan(struct call *call, const struct make *make, struct kv_vie
 	if (object_attr(&directory, &parent) != ERR_OK)
 		return VERDICT_UNREADABLE;
 	struct attr_new new = {.mode = make->mode,
-	                       .uid = call->caller.uid,
-	                       .gid = call->caller.gid,
+	                       .uid = make->uid,
+	                       .gid = make->gid,
 	                       .rdev = make->rdev,
 	                       .umask = call->umask,
 	                       .now_ns = fs_now_ns(call->fs)};
@@ -102,6 +111,7 @@ static void make(fuse_req_t req, fuse_ino_t parent, const char *name, const stru
 	call->name = arena_dup_string(&call->arena, bytes_of_string(name));
 	struct make *make = &CALL_AS(make_call, call)->make;
 	*make = *asked;
+	make_set_owner(make, call);
 	/* The store gives a directory its id. */
 	make->id = asked->kind == NOTE_MKDIR ? 0 : replica_new_id(fs->replica);
 	if (make->id != 0)

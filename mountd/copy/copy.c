@@ -70,7 +70,7 @@ static bool event_is_of_file(const struct kv_event *event)
 {
 	const struct kv_record *record =
 	    event->type == KV_EVENT_DELETE && event->has_prev ? &event->prev : &event->record;
-	return record->attr.size != 0 || top_is_obeyed(record->key);
+	return attr_is_set(record->attr) || top_is_obeyed(record->key);
 }
 
 static void copy_changed(void *argument, const struct kv_change *change)

@@ -181,6 +181,18 @@ void acl_inherit(struct attr *attr, const struct attr *parent, uint32_t umask, s
 
 /* ---- permissions ---- */
 
+bool acl_lets_all_read(const struct attr *attr)
+{
+	const uint32_t readable = S_IRUSR | S_IRGRP | S_IROTH;
+	AUTO_ARENA struct arena arena = {0};
+	struct acl acl;
+	bool lets = (attr->mode & readable) == readable;
+	if (acl_find(attr, ACL_ACCESS, &arena, &acl))
+		for (size_t i = 0; i < acl.count; i++)
+			lets = lets && (acl.entries[i].permissions & ACL_READ) != 0;
+	return lets;
+}
+
 /* acl(5): an entry that names the user decides alone. Otherwise, if there are entries for the caller's groups, one
  * of them must allow everything. */
 static bool acl_list_permits(const struct acl *acl, const struct attr *attr, unsigned want, const struct caller *caller)
@@ -190,7 +202,7 @@ static bool acl_list_permits(const struct acl *acl, const struct attr *attr, uns
 	for (size_t i = 0; i < acl->count; i++) {
 		const struct acl_entry *entry = &acl->entries[i];
 		bool allows = (entry->permissions & mask & want) == want;
-		if (entry->tag == ACL_USER && entry->id == caller->uid)
+		if (entry->tag == ACL_USER && caller_is_user(caller, entry->id))
 			return allows;
 		uint32_t gid = entry->tag == ACL_GROUP_OBJ ? attr->gid : entry->id;
 		bool applies =
@@ -207,7 +219,7 @@ bool acl_permits(const struct attr *attr, unsigned want, const struct caller *ca
 	AUTO_ARENA struct arena arena;
 	arena_init(&arena);
 	struct acl acl;
-	if (caller->uid == attr->uid)
+	if (caller_is_user(caller, attr->uid))
 		return (attr->mode >> 6 & want) == want;
 	if (acl_find(attr, ACL_ACCESS, &arena, &acl))
 		return acl_list_permits(&acl, attr, want, caller);

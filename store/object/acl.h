@@ -34,5 +34,7 @@ void acl_follow_mode(struct attr *attr, struct arena *arena);
 /* Gives a new object the default list of its directory. Without one, the umask applies. */
 void acl_inherit(struct attr *attr, const struct attr *parent, uint32_t umask, struct arena *arena);
 
+/* Whether neither the mode nor an entry of the access list keeps any user from reading. */
+bool acl_lets_all_read(const struct attr *attr);
 /* The access check of acl(5), without root's privileges. `want`: bits of rwx. */
 bool acl_permits(const struct attr *attr, unsigned want, const struct caller *caller);

@@ -67,6 +67,12 @@ enum err attr_decode(struct bytes encoded, struct attr *ret_attr)
 	return err;
 }
 
+bool attr_is_set(struct bytes encoded)
+{
+	struct attr attr;
+	return encoded.size != 0 && (attr_parse(encoded, &attr) != ERR_OK || attr.ctime_ns != ATTR_INHERITED_NS);
+}
+
 uint32_t attr_encoded_gid(struct bytes encoded)
 {
 	struct attr attr;
@@ -113,7 +119,7 @@ enum err attr_of_file_plain(const struct kv_record *record, struct attr *ret_att
 		if (err != ERR_OK)
 			return err;
 	}
-	if (record->attr.size == 0 || record->attr_is_older)
+	if (record->attr.size == 0 || record->attr_is_older || attr.ctime_ns == ATTR_INHERITED_NS)
 		attr_set_times(&attr, record->time_ns);
 	if (record->attr_is_older)
 		attr.mtime_ns = attr.ctime_ns = record->time_ns;
@@ -131,7 +137,7 @@ enum err attr_of_directory_plain(struct bytes prefix, const struct kv_directory 
 		if (err != ERR_OK)
 			return err;
 	}
-	if (!has)
+	if (!has || attr.ctime_ns == ATTR_INHERITED_NS)
 		attr_set_times(&attr, directory->changed_time_ns);
 	int64_t since = attr.tree_revision != 0 ? attr.tree_revision : directory->create_revision;
 	if (has && since < directory->changed_revision) {
@@ -177,6 +183,14 @@ struct attr attr_of_new(const struct attr_new *new, const struct attr *parent, s
 	}
 	acl_inherit(&attr, parent, new->umask, arena);
 	return attr;
+}
+
+struct bytes attr_of_new_key(struct bytes key, struct attr_new new, const struct attr *parent, struct arena *arena)
+{
+	new.mode = key.data[key.size - 1] == '/' ? ATTR_MODE_DIRECTORY : ATTR_MODE_FILE;
+	const struct attr attr = attr_of_new(&new, parent, arena);
+	bool is_plain = attr.mode == new.mode &&attr.gid == new.gid &&attr.xattrs.size == 0;
+	return is_plain ? BYTES_NONE : attr_encode(&attr, arena);
 }
 
 void attr_set_mode(struct attr *attr, uint32_t mode, struct arena *arena)

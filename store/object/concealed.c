@@ -36,7 +36,7 @@ static bool key_leads_to_root(struct bytes key)
 /* A save on the mount stores the attributes that a shared key had anyway, so those do not count as set. */
 void concealed_apply(struct bytes key, const struct kv_record *record, struct attr *attr)
 {
-	bool is_set = record != NULL && record->attr.size != 0 && !record->is_open;
+	bool is_set = record != NULL && attr_is_set(record->attr) && !record->is_open;
 	if (!concealed_by_users || is_set || key_leads_to_root(key) || top_is_reserved(key))
 		return;
 	attr->uid = attr->gid = 0;

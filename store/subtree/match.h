@@ -70,10 +70,10 @@ enum err tree_plan_write(struct tree_plan *plan, const struct kv_record *now, co
 /* The effective attributes of a directory, in the arena. ERR_NOT_FOUND. */
 enum err tree_look_directory(struct kv_view *view, struct bytes key, struct arena *arena, struct attr *ret_attr,
                              int64_t *ret_revision) MUST_USE;
-/* The attributes of a new file at this key. A new directory passes on what it inherits, so the nearest existing one
- * above decides. */
-enum err tree_plan_inherit(struct tree_plan *plan, struct bytes key, const struct attr_new *new, struct arena *arena,
-                           struct attr *ret_attr) MUST_USE;
+/* The attributes of the directory from which a new file at this key inherits. A new directory passes on what it
+ * inherits, so that is the nearest existing one. */
+enum err tree_plan_find_parent(struct tree_plan *plan, struct bytes key, struct arena *arena,
+                               struct attr *ret_attr) MUST_USE;
 /* Gives the object at `from` another key. from_changed: this plan writes `from`, and may put another object there. */
 enum err tree_plan_link(struct tree_plan *plan, const struct kv_record *now, struct bytes key, struct bytes from,
                         bool from_changed) MUST_USE;

@@ -162,8 +162,7 @@ enum err tree_look_directory(struct kv_view *view, struct bytes key, struct aren
 	return attr_of_directory(key, &directory, directory.marker ? &marker : NULL, ret_attr);
 }
 
-enum err tree_plan_inherit(struct tree_plan *plan, struct bytes key, const struct attr_new *new, struct arena *arena,
-                           struct attr *ret_attr)
+enum err tree_plan_find_parent(struct tree_plan *plan, struct bytes key, struct arena *arena, struct attr *ret_attr)
 {
 	struct attr parent;
 	int64_t revision;
@@ -177,7 +176,7 @@ enum err tree_plan_inherit(struct tree_plan *plan, struct bytes key, const struc
 		plan->inherited_from = arena_dup(plan->arena, key);
 		plan->inherited_revision = revision;
 	}
-	*ret_attr = attr_of_new(new, &parent, arena);
+	*ret_attr = parent;
 	return ERR_OK;
 }
 

@@ -6,12 +6,12 @@ struct restore {
 	struct tree_records then;
 };
 
-/* The time of the change (ctime) is now, and tree_go_back() decides on the modification time. A key without an attr was
- * written by an API client, and gets none. */
+/* The time of the change (ctime) is now, and tree_go_back() decides on the modification time. A client's key keeps
+ * what it has inherited, and gets no other attributes. */
 static enum err restore_attr(struct tree_plan *plan, struct kv_record *record, struct arena *arena)
 {
 	struct attr attr;
-	if (record->attr.size == 0)
+	if (!attr_is_set(record->attr))
 		return ERR_OK;
 	enum err err = tree_attr(record, &attr);
 	if (err != ERR_OK)

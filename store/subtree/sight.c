@@ -16,7 +16,7 @@ static enum err sight_passes(const struct tree_sight *sight, struct bytes direct
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
 		err = attr_of_directory(directory, &(struct kv_directory){0}, &marker, &attr);
 	*ret_passes = err == ERR_OK && access_owns_or_may(&attr, want, sight->user);
-	if (err == ERR_OK && !*ret_passes && sight->user->is_certified && marker.attr.size == 0)
+	if (err == ERR_OK && !*ret_passes && sight->user->is_certified && !attr_is_set(marker.attr))
 		*ret_passes = kv_may_list(sight->view, sight->user, directory, tree_with(directory, '\0', &arena));
 	return err;
 }

@@ -18,7 +18,7 @@ enum err synced_key_of(struct kv_view *view, const struct kv_record *record, str
 		key.is_shared |= record->mod_revision == 0 && directory.is_open;
 	} else {
 		TRY(attr_of_file(record, &key.attr));
-		key.is_shared |= record->attr.size == 0; /* for clients with a certificate: store/object/law.h */
+		key.is_shared |= !attr_is_set(record->attr); /* for clients with a certificate: store/object/law.h */
 	}
 	if (key.attr.gid == SYNC_ATTR_GID) /* also without an owner's name: editors copy the group to their new file */
 		key.attr.gid = 0;

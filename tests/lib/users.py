@@ -36,6 +36,16 @@ def as_setuid(uid, code, real=0):
                        f"import os; os.setresuid({real}, 0, 0); {code}"])
 
 
+def in_container(node, script, namespaces="--pid --fork"):
+    """A shell command that runs the script as root in another root directory, with the same programs and the host's
+    network. The node's mount is at /volume."""
+    box = node.folder / "box"
+    setup = (f"mkdir -p {box}/usr {box}/volume; for name in bin lib lib64; do ln -sfn usr/$name {box}/$name; done; "
+             f"mount --rbind /usr {box}/usr; mount --bind {node.mount} {box}/volume; "
+             f"mkdir -p {box}/proc; mount -t proc proc {box}/proc; exec chroot {box} sh -ec \"$0\"")
+    return shlex.join(["unshare", "--mount", *namespaces.split(), "sh", "-ec", f"umask 022; {setup}", script])
+
+
 class User:
     """`certificates`: a directory of `etcfs cert user`, for `url`."""
 

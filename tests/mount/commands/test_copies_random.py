@@ -1,19 +1,23 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Makes random changes with modes, ACLs and links twice: with system calls on the mount, and with the commands. The
-kernel must then give each user the same access to both trees. TEST_SEEDS=FIRST-LAST chooses other seeds."""
+"""Makes random changes with modes, ACLs and links twice: with system calls on the mount, and with the commands or
+etcd's API. The kernel must then give each user the same access to both trees. TEST_SEEDS=FIRST-LAST chooses the seeds.
+"""
 
 import os
 import random
 import shutil
 import stat
 
+from lib import etcdctl
 from lib.cluster import SteadyCluster
 from lib.harness import BUILDDIR, expect, load, save, sh
 from lib.runner import run
+from lib.users import GID, UID, User
 
 FIRST, LAST = map(int, os.environ.get("TEST_SEEDS", "1-2").split("-"))
 STEPS = 40
+UMASKS = 0, 0o022, 0o027, 0o077
 USERS = {1001: [], 1002: [2001], 1003: [2001, 2002], 1004: []}
 RIGHTS = {"r": os.R_OK, "w": os.W_OK, "x": os.X_OK}
 FILE_MODES = 0o666, 0o644, 0o664, 0o640, 0o600, 0o604, 0o777, 0o755, 0o750, 0o444
@@ -67,9 +71,12 @@ def _closed_mode(path, source):
 
 
 class Trees:
+    NAME = "seed"
+
     def __init__(self, node, seed):
-        self.node, self.chance, self.key = node, random.Random(seed), f"/commands{seed}"
-        self.mounted, self.commanded, self.local = node / f"mount{seed}", node / self.key[1:], node.folder / "local"
+        self.node, self.chance, self.key = node, random.Random(seed), f"/{self.NAME}{seed}"
+        self.mounted, self.commanded = node / f"{self.NAME}{seed}.mounted", node / self.key[1:]
+        self.local = node.folder / "local"
         for top in self.mounted, self.commanded:
             (top / "n0").mkdir(parents=True)
         self.count, self.log = 0, []
@@ -110,15 +117,23 @@ class Trees:
         command = self.chance.choice(["import", "apply --archive"])
         self._etcfs(f"{command} --yes --delete --to {self.key} {self.mounted}")
 
+    def _create(self, name, mask, owner=(0, 0)):
+        """Creates a file as a shell would, except that nothing becomes writable for the group or others."""
+        path = self.mounted / name
+        for missing in [*reversed([parent for parent in path.parents if not parent.exists()]), path]:
+            if missing == path:
+                os.umask(mask)
+                os.close(os.open(path, os.O_CREAT, 0o644))
+                os.umask(0)
+                save(path, "new\n")
+            else:
+                missing.mkdir(0o755)
+            os.chown(missing, owner[0], -1 if missing.parent.stat().st_mode & stat.S_ISGID else owner[1])
+
     def write(self):
-        """A shell's file differs only in that it may be writable for the group and others."""
-        name, mask = self._new_name(), self.chance.choice((0, 0o022, 0o027, 0o077))
-        uses_editor = self.chance.random() < 0.5
-        os.umask(mask)
-        os.close(os.open(self.mounted / name, os.O_CREAT, 0o644 & ~(mask if uses_editor else 0)))
-        os.umask(0)
-        save(self.mounted / name, "new\n")
-        self._etcfs(f"{'edit' if uses_editor else 'put'} {self.key}/{name}",
+        name, mask = self._new_name(), self.chance.choice(UMASKS)
+        self._create(name, mask)
+        self._etcfs(f"{self.chance.choice(['edit', 'put'])} {self.key}/{name}",
                     f"umask {mask:03o}; echo new | VISUAL= EDITOR='cat >' ")
 
     def _copy(self, name, is_directory):
@@ -153,6 +168,9 @@ class Trees:
         gained = {one for one in _access(self.commanded) - before if one[0] in existing and one[2] != "x"}
         expect(not gained, "\n".join([*self.log, f"a copy has widened access: {gained}"]))
 
+    def steps(self):
+        return [self.together, self.together, self.archive, self.write, self.apply]
+
     def expect_equal(self):
         access = _access(self.mounted) ^ _access(self.commanded)
         wanted, found = _state(self.mounted), _state(self.commanded)
@@ -161,20 +179,76 @@ class Trees:
         expect(not access and not states, "\n".join([*self.log, f"the trees differ in {access} and in {states}"]))
 
 
-def _case_of(seed):
+class NewFiles(Trees):
+    """Creates files in every way, in directories with random owners, groups and default ACLs."""
+
+    NAME = "new_files"
+
+    def __init__(self, node, seed):
+        super().__init__(node, seed)
+        self.user = User(node)
+
+    def prepare(self):
+        chance, directory = self.chance, self._choose(os.path.isdir)
+        entry = f"{chance.choice(['u:1001', f'u:{UID}', 'g:2002'])}:{chance.choice(['rwx', 'rx', '-'])},"
+        default = f"{chance.choice([entry, entry, ''])}g::{chance.choice(['-', 'rx'])},o::{chance.choice(['-', 'rx'])}"
+        script = chance.choice([
+            f"mkdir {self._new_name()}", f"setfacl -d -m {default} {directory}", f"setfacl -k {directory}",
+            f"setfacl -d -m {default} {directory}", f"chmod {chance.choice(['g+s', 'g-s'])} {directory}",
+            f"chown -R {chance.choice([0, UID, UID, 1002])}:{chance.choice([0, 2001])} {directory}"])
+        self.log.append(script)
+        for top in self.mounted, self.commanded:
+            sh(f"umask 022; {script}", cwd=top)
+
+    def by_root(self):
+        """A put gives the key to the directory's owner. An etcd client has no umask."""
+        way, name, mask = self.chance.choice(["put", "edit", "etcd"]), self._new_name(), self.chance.choice(UMASKS)
+        directory = (self.mounted / name).parent.stat()
+        owner = (directory.st_uid, directory.st_gid) if way != "edit" and directory.st_uid else (0, 0)
+        name += self.chance.choice(["", "", "/deep", "/very/deep"])
+        self._create(name, 0 if way == "etcd" else mask, owner)
+        if way == "etcd":
+            self.log.append(f"etcdctl put {self.key}/{name}")
+            etcdctl.put(self.node, f"{self.key}/{name}", b"new\n")
+        else:
+            self._etcfs(f"{way} {self.key}/{name}", f"umask {mask:03o}; echo new | VISUAL= EDITOR='cat >' ")
+
+    def in_an_edited_directory(self):
+        name, mask = self._new_name(), self.chance.choice(UMASKS)
+        self._create(name, mask)
+        editor = f"""f() {{ echo new >"$1/{name}"; }}; f"""
+        self._etcfs(f"edit {self.key}", f"umask {mask:03o}; VISUAL= EDITOR='{editor}' ")
+
+    def by_a_user(self):
+        program, name, mask = self.chance.choice(["etcfs", "etcdctl"]), self._new_name(), self.chance.choice(UMASKS)
+        self.log.append(f"as a user: umask {mask:03o}; {program} put {self.key}/{name}")
+        directory = (self.mounted / name).parent
+        is_allowed = self.user.run("test", "-w", directory, "-a", "-x", directory)[0] == 0
+        if is_allowed:
+            self._create(name, mask if program == "etcfs" else 0, (UID, GID))
+        os.umask(mask)
+        (self.user.does if is_allowed else self.user.is_refused)(program, "put", f"{self.key}/{name}", data="new\n")
+        os.umask(0)
+
+    def steps(self):
+        return [self.prepare, self.prepare, self.by_root, self.by_root, self.in_an_edited_directory, self.by_a_user]
+
+
+def _case_of(kind, seed):
     def case(cluster):
         os.chmod(cluster.folder, 0o755)
         os.chmod(cluster[1].folder, 0o755)
         os.umask(0o022)
-        trees = Trees(cluster[1], seed)
+        trees = kind(cluster[1], seed)
         os.umask(0)
         expect(("n0", 1001, "r") in _access(trees.commanded), "the users can reach the mount")
         for _ in range(STEPS):
-            trees.chance.choice([trees.together, trees.together, trees.archive, trees.write, trees.apply])()
+            trees.chance.choice(trees.steps())()
             trees.expect_equal()
-    case.__name__ = f"seed_{seed}"
+    case.__name__ = f"{kind.NAME}_{seed}"
     return case
 
 
 if __name__ == "__main__":
-    run(SteadyCluster(1), *map(_case_of, range(FIRST, LAST + 1)), needs=["setfacl"])
+    run(SteadyCluster(1), *(_case_of(kind, seed) for kind in (Trees, NewFiles) for seed in range(FIRST, LAST + 1)),
+        needs=["setfacl", "etcdctl", "setpriv"])

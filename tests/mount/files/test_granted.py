@@ -12,7 +12,7 @@ from lib import etcdctl
 from lib.cluster import Cluster
 from lib.harness import expect, load, save, sh, until
 from lib.runner import Group, run_groups
-from lib.users import UID, User
+from lib.users import GID, UID, User, in_container
 
 OTHER = "setpriv --reuid 6 --regid 12 --clear-groups"
 SECONDS = 30
@@ -70,6 +70,36 @@ def root_takes_no_key_from_a_granted_or_shared_directory(cluster):
     os.mkdir(node / "granted/roots")
     etcdctl.run(node, "put", "/granted/roots/key", "x")
     user.is_refused("etcdctl", "put", "/granted/roots/key", "y")
+
+
+def roots_new_key_has_the_same_owner_with_any_mode(cluster):
+    node, user = cluster[1], User(cluster[1])
+    sh(f"install -d -o {UID} -m 700 patroni", node.mount)
+    for mask in "022", "027", "077":
+        for key in f"/patroni/{mask}", f"/patroni/new{mask}/key":
+            sh(f"umask {mask}; {user.program} --data-dir {node.data} put {key} paused")
+            expect(_permissions(node / key[1:]) == (UID, 0o644 & ~int(mask, 8)), f"{key} has other permissions")
+            user.does("etcdctl", "put", key, "running")
+        user.does("etcdctl", "put", f"/patroni/new{mask}/other", "x")
+    user.does("etcdctl", "get", "--prefix", "/patroni/")
+
+
+def a_clients_key_follows_the_default_acl(cluster):
+    node, user = cluster[1], User(cluster[1])
+    sh(f"install -d -o {UID} hidden && install -d -m 777 wide narrow && setfacl -dm g::-,o::- hidden narrow && "
+       "setfacl -dm u:6:r wide", node.mount)
+    for top in "hidden", "narrow":
+        for name in f"{top}/token", f"{top}/deep/er/token":
+            user.does("etcdctl", "put", f"/{name}", "s3cret")
+            user.does("etcdctl", "put", f"/{name}", "s3cret again")
+            expect(_permissions(cluster[2] / name) == (UID, 0o600), f"{name} is not private")
+            _other_puts(node, f"/{name}", status=1)
+        expect(_permissions(cluster[2] / top / "deep/er") == (UID, 0o700), "a new directory is not private")
+        keys = user.does("etcdctl", "get", "--prefix", "--keys-only", f"/{top}/").split()
+        expect(keys == [f"/{top}/deep/er/token", f"/{top}/token"], f"the client sees other keys: {keys}")
+        expect(abs(os.stat(node / top / "deep").st_atime - os.stat(node / top / "token").st_mtime) < 600, "wrong times")
+    user.does("etcdctl", "put", "/wide/deep/key", "x")
+    _other_puts(node, "/wide/deep/key")  # An ACL that keeps no reader out does not end the sharing.
 
 
 def no_command_gives_away_what_is_roots(cluster):
@@ -132,15 +162,11 @@ def a_profile_stands_for_the_mounts_of_observers(cluster):
     user.does("etcdctl", "put", "/first/key", "y")
 
 
-# ---- root ----
+# ---- containers ----
 
-def _in_container(node, *words, status):
-    """Another root directory with the same programs, and the host's network."""
-    box = node.folder / "box"
-    sh(f"mkdir -p {box}/usr {box}/proc && for name in bin lib lib64; do ln -sfn usr/$name {box}/$name; done")
-    command = shlex.join(["etcdctl", "--endpoints", node.client_url, *words])
-    script = f"mount --rbind /usr {box}/usr && mount -t proc proc {box}/proc && exec chroot {box} {command}"
-    return sh(shlex.join(["env", "ETCDCTL_API=3", "unshare", "--mount", "sh", "-c", script]), status=status)
+def _in_container(node, *words, status, uid=0):
+    command = f"setpriv --reuid {uid} --regid {uid} --clear-groups env ETCDCTL_API=3 etcdctl --endpoints"
+    return sh(in_container(node, shlex.join([*command.split(), node.client_url, *words]), ""), status=status)
 
 
 def root_in_a_container_is_nobody(cluster):
@@ -150,6 +176,17 @@ def root_in_a_container_is_nobody(cluster):
         said = _in_container(node, *words, status=None)
         expect("s3cret" not in said and "counts as nobody, because it runs in a container" in said, said)
     _in_container(node, "put", "/boxed/key", "x", status=0)
+
+
+def a_user_in_a_container_is_nobody_but_not_in_a_sandbox(cluster):
+    node, user = cluster[1], User(cluster[1])
+    sh(f"echo s3cret >own.key && chown {UID} own.key && chmod 600 own.key && echo hello >hello", node.mount)
+    get = user.words("etcdctl", "get", "/own.key")
+    for sandbox in "", "unshare --mount --pid --fork --mount-proc", f"setpriv --regid {GID} --clear-groups unshare -m":
+        expect("s3cret" in sh(f"{sandbox} {shlex.join(get)}"), f"'{sandbox}' has lost its user")
+        said = _in_container(node, "get", "/own.key", status=1, uid=UID)
+        expect("s3cret" not in said and "counts as nobody, because it runs in a container" in said, said)
+    expect("hello" in _in_container(node, "get", "/hello", status=0, uid=UID), "a public file is refused")
 
 
 def root_in_a_sandbox_or_with_many_connections_is_root(cluster):
@@ -198,8 +235,11 @@ def keys_of_clients_are_private_while_users_are_enabled(cluster):
     until((copy / "files/top").exists, SECONDS, "the local copy has the key")
     _enable_users(first)
     user.does("etcdctl", "--user", "app:secret", "put", "/etc/new", "s3cret")
+    sh("setfacl -dm u:6:r etc", first.mount)
+    user.does("etcdctl", "--user", "app:secret", "put", "/etc/inherits", "s3cret")
     for node in cluster:
         user.is_refused("cat", node / "etc/new")
+        user.is_refused("cat", node / "etc/inherits")
         for name in "app/old", "app/edited", "app/below/key", "top", f".etcfs/at/{revision}/app/old":
             until(lambda: user.run("cat", node / name)[0] != 0, SECONDS, f"{name} is private on {node.name}")
         expect("not permitted" in user.run("chmod", "644", node / "app/old")[1], "the last writer owns the key")
@@ -238,13 +278,14 @@ def the_root_of_a_mount_stays_readable(cluster):
 if __name__ == "__main__":
     run_groups(
         Group(Cluster(2, bcrypt_cost=4), a_user_cannot_take_a_name_before_root, the_logged_command_grants_a_directory,
-              root_takes_no_key_from_a_granted_or_shared_directory,
+              root_takes_no_key_from_a_granted_or_shared_directory, roots_new_key_has_the_same_owner_with_any_mode,
+              a_clients_key_follows_the_default_acl, a_user_in_a_container_is_nobody_but_not_in_a_sandbox,
               no_command_gives_away_what_is_roots, only_root_can_share_a_directory, root_in_a_container_is_nobody,
               root_in_a_sandbox_or_with_many_connections_is_root, keys_of_clients_are_private_while_users_are_enabled),
         *(Group(Cluster(1, starts=False, bcrypt_cost=4), case)
           for case in (what_clients_shared_before_the_first_mount_stays_shared,
                        a_profile_stands_for_the_mounts_of_observers, a_daemon_that_cannot_see_the_process_says_so,
                        the_root_of_a_mount_stays_readable)),
-        needs=["etcdctl", "setpriv", "unshare", "curl"],
+        needs=["etcdctl", "setpriv", "unshare", "curl", "setfacl"],
         essential=[a_user_cannot_take_a_name_before_root, the_logged_command_grants_a_directory,
                    root_in_a_container_is_nobody, keys_of_clients_are_private_while_users_are_enabled])

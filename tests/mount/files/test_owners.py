@@ -8,8 +8,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lib import restarts
 from lib.cluster import READY_SECONDS, is_mounted
-from lib.harness import errno_of, expect, load, scaled, until
+from lib.harness import errno_of, expect, load, scaled, sh, until
 from lib.runner import Group, after, run_groups
+from lib.users import in_container
 from owned import NAMES, Machines, add_account, expect_readers, on, remove_account, share_mounts, user
 from test_permissions import allowed, gateway, succeeds
 
@@ -99,6 +100,30 @@ def a_missing_name_survives_an_edit_and_works_once_it_exists(site):
     remove_account(site[1], "late")
     add_account(site[1], "heir", 120)
     site.expect_readers("app/late", "late")
+
+
+def a_container_reads_its_files_on_every_machine(site):
+    """Its id 105 belongs to another account on each machine."""
+    def expect_owned(*paths):
+        for node in site.settled():
+            for path in paths:
+                expect_readers(node, path, [name for name, number in node.ids.items() if number == 105])
+
+    app = "setpriv --reuid 105 --regid 105 --clear-groups"
+    on(site[1], "install -d -m 1777 app/volume")
+    sh(in_container(site[1], f"cd /volume/app/volume; umask 077; {app} sh -c 'echo 1 >key; mkdir own; >own/key'; "
+                    "echo 1 >given; chown 105 given; echo 1 >listed; setfacl -m g:105:r listed"))
+    files = [f"app/volume/{name}" for name in ("key", "own/key", "given", "listed")]
+    expect_owned(*files)
+    expect("container's number" in on(site[2], "etcfs owners"), "the list does not explain the id")
+    on(site[2], "cd app/volume; chown 105:105 key; sed -i s/1/2/ own/key; "
+       "etcfs together . -- sed -i s/1/3/ $PWD/given; rm listed; etcfs undo --yes /app/volume/listed")
+    expect_owned(*files)
+
+    # A chroot, and a service with its own root directory, run as the host's accounts.
+    sh(in_container(site[1], f"umask 077; {app} touch /volume/app/volume/chrooted", namespaces=""))
+    site.expect_readers("app/volume/chrooted", "bind")
+    on(site[1], "rm -r app/volume")
 
 
 def a_container_keeps_an_id_outside_the_ranges(site):
@@ -285,6 +310,7 @@ if __name__ == "__main__":
     run_groups(Group(Machines(3, ["/app"], initial_owners="1-999"), every_way_agrees_on_every_machine,
                      a_service_creates_files_under_its_name, a_service_that_reads_its_unsaved_file_is_still_its_creator,
                      trees_and_backups_keep_the_names, a_missing_name_survives_an_edit_and_works_once_it_exists,
+                     a_container_reads_its_files_on_every_machine,
                      a_container_keeps_an_id_outside_the_ranges, an_account_outside_the_ranges_is_reported,
                      an_import_warns_of_every_owner_that_stays_a_number, colliding_names_are_locked_out_and_reported,
                      colliding_names_without_files_disturb_nobody),
