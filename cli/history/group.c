@@ -115,10 +115,19 @@ static void burst_record(struct burst *burst, size_t at, const Etcfs__Control__E
 	}
 }
 
+/* When a program deletes a file and creates it again, the mount first commits a copy of the old version, as if the new
+ * file were still being written. The real save then replaces that object. See fs/op/stand_in.h. */
+static bool event_replaces_stand_in(const Etcfs__Control__Event *creation, const Etcfs__Control__Event *event)
+{
+	return creation->created && creation->operation->kind == KIND(write) &&
+	       event->operation->kind != KIND(rename) && creation->after != NULL && event->after != NULL &&
+	       creation->after->details->id != event->after->details->id;
+}
+
 /* A program that writes slowly, or calls fsync(), needs several revisions for one save. */
 static bool touched_is_saved_again(const struct touched *file, size_t at, const Etcfs__Control__Event *event)
 {
-	if (file->save == NULL || !event_saves(event))
+	if (file->save == NULL || !event_saves(event) || event_replaces_stand_in(file->save, event))
 		return false;
 	return !(file->save->operation->kind == KIND(write) && file->saved_at + 1 == at && event->operation->appends &&
 	         event->operation->kind != KIND(rename));
