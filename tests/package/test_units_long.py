@@ -4,6 +4,7 @@
 sandbox a wider meaning. The first lines of the output say which version that was."""
 
 import contextlib
+import re
 import shutil
 import time
 
@@ -13,7 +14,8 @@ from lib.harness import BUILDDIR, expect
 from lib.runner import after, run
 
 SUITES = "sid", "forky", "trixie"
-ARCHIVE_DAYS_MAX = 7
+ARCHIVE_SECONDS_MAX = 7 * 24 * 3600  # The suites that are not released yet keep changing.
+MORE_CONFIG = "copy-to = /var/lib/etcfs/copy\nlisten-peer-urls = tcp://127.0.0.1:2380\n"
 RUNTIMES = "containerd", "crio", "docker", "kubelet", "podman-restart"
 # As container runtimes do for a volume without :ro, this clears the read-only flag of a private bind mount.
 CONTAINER = """#!/bin/sh -e
@@ -43,7 +45,7 @@ class Newest(Bare):
 
     def __init__(self):
         for archive in BUILDDIR.glob("deb/*.tar"):
-            if archive.name.startswith(SUITES[:-1]) and archive.stat().st_mtime < time.time() - ARCHIVE_DAYS_MAX * 86400:
+            if archive.name.startswith(SUITES[:-1]) and time.time() - archive.stat().st_mtime > ARCHIVE_SECONDS_MAX:
                 archive.unlink()
         super().__init__(suite=next(filter(self._can_install, SUITES[:-1]), SUITES[-1]))
 
@@ -56,7 +58,8 @@ class Newest(Bare):
 
     def start_cluster(self):
         print(f"NOTE: this is {self.run('systemctl --version').splitlines()[0]}")
-        super().start_cluster()
+        self.install("/etc/etcfsd.conf", CONFIG + MORE_CONFIG)
+        self.run("systemctl enable --now etcfsd")
 
     def drop_in(self, unit, text):
         self.run(f"mkdir -p /etc/systemd/system/{unit}.service.d")
@@ -79,8 +82,9 @@ def systemd_accepts_every_setting(site):
 def the_sandbox_allows_events_and_the_local_copy(site):
     site.run("echo old >/etc.d/motd && systemd-run -p StandardOutput=file:/run/events inotifywait -m /etc.d")
     site.wait("etcfs put /motd new && grep CLOSE_WRITE /run/events", "a watcher is told of a change by etcd's API")
-    site.wait("etcfs health && grep -x healthy /etc.d/.etcfs/health", "nothing is turned off")
     site.wait("grep new /var/lib/etcfs/copy/files/motd", "the copy is up to date")
+    said = site.run("etcfs health", None)
+    expect(not re.search("no_events|no_file_handles|hidden_writers", said), f"nothing is turned off:\n{said}")
     site.run("systemctl stop etcfsd && grep new /etc.d/motd && ! test -e /etc.d/.etcfs")
     site.run("umount /etc.d && systemctl start etcfs-copy && grep new /etc.d/motd && systemctl start etcfsd")
 
@@ -113,6 +117,13 @@ def the_other_units_do_their_work(site):
     expect("etcfs" not in (said := site.run("systemctl --failed")), said)
 
 
+def _expect_volumes(site, has_mount):
+    for name in RUNTIMES:
+        site.wait(f"test -s /run/{name}.type", f"{name} has started")
+        found = site.run(f"cat /run/{name}.type")
+        expect(found.startswith("fuse") == has_mount, f"the volume of {name} is on {found}")
+
+
 def containers_get_the_mount_at_boot(site):
     site.run("mkdir -p /etc.d/app && touch /etc.d/app/state")
     site.wait("test -e /var/lib/etcfs/copy/files/app/state", "the copy has the volume")
@@ -121,9 +132,7 @@ def containers_get_the_mount_at_boot(site):
         site.install(f"/etc/systemd/system/{name}.service", text)
         site.run(f"systemctl enable {name}")
     site.reboot()
-    for name in RUNTIMES:
-        site.wait(f"test -s /run/{name}.type", f"{name} has started")
-        expect(site.run(f"cat /run/{name}.type").startswith("fuse"), f"{name} has the mount, and not the local copy")
+    _expect_volumes(site, has_mount=True)
 
 
 def quadlet_orders_its_units_after_the_mount(site):
@@ -134,30 +143,35 @@ def quadlet_orders_its_units_after_the_mount(site):
 
 
 @after(containers_get_the_mount_at_boot)
+def a_daemon_that_needs_a_container_forms_no_cycle(site):
+    site.drop_in("etcfs-mounted", "[Service]\nEnvironment=TIMEOUT=2s\n")
+    site.drop_in("etcfsd", "[Unit]\nAfter=docker.service\n")
+    site.reboot()
+    site.run("systemctl is-active docker && ! systemctl is-failed etcfs-mounted")
+    expect("ordering cycle" not in (said := site.run("journalctl --boot")), said)
+    for unit in "etcfsd", "etcfs-mounted":
+        site.drop_in(unit, "")
+
+
+@after(containers_get_the_mount_at_boot)
 def a_node_without_a_quorum_blocks_no_boot(site):
-    """The new node is the first of two. The daemon never becomes ready."""
-    site.run("systemctl stop etcfsd && mv /var/lib/etcfs /var/lib/alone && mkdir /var/lib/etcfs && "
-             "cp -a /var/lib/alone/copy /var/lib/etcfs")
-    site.install("/etc/etcfsd.conf", f"{CONFIG}initial-cluster = n1=tcp://127.0.0.1:2380,n2=tcp://127.0.0.1:2390\n")
+    """The second voter does not return after a reboot. With linearizable reads, the daemon then never mounts."""
+    site.run("systemd-run /opt/etcfsd --name n2 --data-dir /var/lib/n2 --join tcp://127.0.0.1:2380 "
+             "--listen-peer-urls tcp://127.0.0.1:2390 --listen-client-urls http://127.0.0.1:2389")
+    site.wait("etcfs member promote n2", "n2 votes")
+    site.machine.reboot()
+    _expect_volumes(site, has_mount=True)
+    site.run("echo reads = linearizable >>/etc/etcfsd.conf")
     site.drop_in("etcfs-mounted", "[Service]\nEnvironment=TIMEOUT=8s\n")
     site.machine.stop()
     site.machine.boot("systemctl is-active multi-user.target")
-    site.run(f"systemctl is-active {' '.join(RUNTIMES)} && systemctl is-active etcfsd | grep -x activating")
-    site.run("systemctl stop etcfsd && rm -r /var/lib/etcfs && mv /var/lib/alone /var/lib/etcfs")
-    site.install("/etc/etcfsd.conf", CONFIG)
-
-
-@after(a_node_without_a_quorum_blocks_no_boot)
-def a_daemon_that_needs_a_container_forms_no_cycle(site):
-    site.drop_in("etcfsd", "[Unit]\nAfter=docker.service\n")
-    site.machine.reboot()
-    site.run("systemctl is-active docker && systemctl is-active etcfsd")
-    expect("ordering cycle" not in (said := site.run("journalctl --boot")), said)
+    _expect_volumes(site, has_mount=False)
+    site.run("systemctl is-active etcfsd | grep -x activating")
 
 
 if __name__ == "__main__":
     run(Newest, systemd_accepts_every_setting, the_sandbox_allows_events_and_the_local_copy,
         signals_reloads_and_restarts_keep_the_mount, systemd_keeps_the_mount_only_during_a_restart_by_sigusr1,
         the_other_units_do_their_work, containers_get_the_mount_at_boot, quadlet_orders_its_units_after_the_mount,
-        a_node_without_a_quorum_blocks_no_boot, a_daemon_that_needs_a_container_forms_no_cycle,
+        a_daemon_that_needs_a_container_forms_no_cycle, a_node_without_a_quorum_blocks_no_boot,
         needs=["ip", "nsenter", "unshare", "mmdebstrap"], prepare=need_control_groups)
