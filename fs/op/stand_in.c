@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/idmap.h"
 #include "fs/stage/stage.h"
 
 static uint64_t place_hash(uint64_t directory, const char *name)
@@ -33,7 +34,9 @@ bool stand_in_may_follow(struct call *call, const struct object *file)
 		return !file_was_written_by_caller(call, file);
 	/* After a rename, the stand-in is a second file of that owner, which other users must not be able to create. An
 	 * editor moves its own last save aside, but only to a backup name. */
-	return (call->caller.uid == 0 || call->caller.uid == attr.uid) &&
+	bool is_owner = idmap_local(&idmap_of_cluster, IDMAP_USER, call->caller.uid) ==
+	                idmap_local(&idmap_of_cluster, IDMAP_USER, attr.uid);
+	return (call->caller.uid == 0 || is_owner) &&
 	       (call->new_name[strlen(call->new_name) - 1] == '~' || !file_was_written_by_caller(call, file));
 }
 

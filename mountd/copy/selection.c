@@ -49,6 +49,13 @@ static void selection_add(struct selection *selection, struct bytes key, uint64_
 	                                              .age = age});
 }
 
+/* Below a default ACL, a client's put also creates folders, which have the attributes that they inherit. */
+static bool record_is_clients(struct kv_view *view, const struct kv_record *record)
+{
+	return kv_is_transient(view, record) ||
+	       (record->is_hidden && record->attr.size != 0 && !attr_is_set(record->attr));
+}
+
 /* A key that ends in '/' is only a directory, and those are counted separately. */
 static uint64_t key_blocks(struct bytes key, size_t size)
 {
@@ -117,7 +124,7 @@ static bool child_is_clients(struct kv_view *view, const struct kv_child *child,
 {
 	struct kv_record record = child->record;
 	record.key = key;
-	return child_has_record(child) && kv_is_transient(view, &record);
+	return child_has_record(child) && record_is_clients(view, &record);
 }
 
 /* ---- scanning ---- */
@@ -263,7 +270,7 @@ static enum err selection_merge(const struct selection *selection, struct kv_vie
 		struct kv_record record;
 		struct bytes key = changed->all[at];
 		enum err err = kv_look(view, key, &arena, &record);
-		if (err == ERR_OK && kv_is_transient(view, &record))
+		if (err == ERR_OK && record_is_clients(view, &record))
 			selection_add(next, key, key_blocks(key, record.value.size + record.attr.size), 0);
 		else if (err != ERR_OK && err != ERR_NOT_FOUND)
 			return err;
@@ -309,7 +316,7 @@ bool selection_has(const struct selection *selection, struct kv_view *view, cons
 {
 	if (object->is_directory && !object->has_record)
 		return false;
-	return !kv_is_transient(view, &object->record) || selection_find(selection, object->key, false);
+	return !record_is_clients(view, &object->record) || selection_find(selection, object->key, false);
 }
 
 /* ERR_EXISTS: there is a file or a directory of the administrator. */
@@ -332,7 +339,7 @@ bool selection_reaches(const struct selection *selection, struct kv_view *view, 
 		AUTO_ARENA struct arena arena = {0};
 		struct kv_record record;
 		enum err err = kv_look(view, keys->all[at], &arena, &record);
-		if (err == ERR_OK ? !kv_is_transient(view, &record) : err != ERR_NOT_FOUND)
+		if (err == ERR_OK ? !record_is_clients(view, &record) : err != ERR_NOT_FOUND)
 			return true;
 	}
 	return false;

@@ -92,6 +92,22 @@ static void many_new_directories_do_not_displace_an_older_one(void **state)
 	assert_int_equal(count_names(copied, "/shared/service/"), FEW);
 }
 
+static void inherited_folders_count_too(void **state)
+{
+	struct copied *copied = *state;
+	const struct attr inherited = {
+	    .mode = S_IFDIR | 02755, .mtime_ns = ATTR_INHERITED_NS, .ctime_ns = ATTR_INHERITED_NS};
+	for (size_t done = 0; done < FLOOD; done += BATCH) {
+		struct kv_op ops[BATCH];
+		for (size_t at = 0; at < BATCH; at++)
+			ops[at] =
+			    copied_op(copied, arena_format(&copied->arena, "/jobs/%zu/", done + at), "", &inherited);
+		copied_apply(copied, ops, BATCH);
+	}
+	copy(copied);
+	expect_within_budget(copied, 0);
+}
+
 static void keys_that_grow_stay_within_the_budget(void **state)
 {
 	enum { KEYS = 100, BLOCKS = 64 };
@@ -153,7 +169,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    TEST(a_flood_displaces_only_its_own_keys),   TEST(many_new_directories_do_not_displace_an_older_one),
 	    TEST(keys_that_grow_stay_within_the_budget), TEST(keys_return_when_there_is_room_again),
-	    TEST(a_copy_without_a_budget_shrinks),
+	    TEST(a_copy_without_a_budget_shrinks),       TEST(inherited_folders_count_too),
 	};
 	if (geteuid() != 0)
 		unit_skip_all("needs root");
