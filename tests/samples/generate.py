@@ -20,7 +20,7 @@ from lib.cluster import READY_SECONDS
 from lib.harness import BUILDDIR, expect, load, save, sh, until
 from lib.observers import revision_of
 from lib.recovery import lose, recover
-from lib.users import logged_in
+from lib.users import in_container, logged_in
 from sample import (BOOT_ID, BULK, GOOGLE, LOCALHOST, RELEASES, SETUP, Sample, call, encoded, files, history, isolate,
                     keys, lasting_history, notifying, start, users)
 from sync.test_mounted_services import SYSTEMCTL
@@ -109,6 +109,11 @@ def use_features(sample, node):
         node.etcfs("cert", "revoke", "--publish", "--yes", "dismissed", cwd=sample.folder)
     if since("0.6.0"):
         node.etcfs("together", ".", "sh", "-c", "echo swapped >file; touch new", cwd=node / "renamed")
+    if since("0.10.0"):
+        sh("install -d -o 1234 -g 4321 -m 2750 granted && setfacl -d -m u:33:r,o::- granted", cwd=node.mount)
+        call(node, "kv/put", key=encoded("/granted/inherited/key"), value=encoded("inherited"))
+        sh(in_container(node, "echo contained >/volume/contained && chown 33:33 /volume/contained"))
+        shutil.rmtree(node.folder / "box")
 
 
 def make_backups(sample, node):
@@ -185,9 +190,10 @@ def make_recovered(sample):
 def make_gap(node, text):
     """Saves a file between a lock and the changes of a client, and waits until the node has forgotten those."""
     sh("flock app/main true", cwd=node.mount)
-    fleeting = call(node, "kv/put", key=encoded("/service/leader"), value=encoded(text))["header"]["revision"]
+    put = f"setpriv --reuid 1234 env ETCDCTL_API=3 etcdctl --endpoints {node.client_url} -w json put /service/leader"
+    sh(f"{put} {text}")
     sh(logged_in(33, f"echo {text} >app/main"), cwd=node.mount)
-    call(node, "kv/put", key=encoded("/service/leader"), value=encoded("last"))
+    fleeting = json.loads(sh(f"{put} last"))["header"]["revision"]
     sh(f"echo {text} >app/other", cwd=node.mount)
     wait(lambda: f'"revision":{fleeting},' not in node.etcfs("log", "--json").replace(" ", ""), "it is forgotten")
 

@@ -10,6 +10,7 @@ EXTRA_DIST += \
 	tests/samples/0.7.0.tar.xz tests/samples/0.7.0.txt \
 	tests/samples/0.8.0.tar.xz tests/samples/0.8.0.txt \
 	tests/samples/0.9.0.tar.xz tests/samples/0.9.0.txt \
+	tests/samples/0.10.0.tar.xz tests/samples/0.10.0.txt \
 	tests/samples/generate.py \
 	tests/samples/sample.py \
 	tests/samples/test_samples.py

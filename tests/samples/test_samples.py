@@ -3,6 +3,7 @@
 """Whatever a release has stored opens whole. generate.py has made the samples, and says what is in them."""
 
 import json
+import re
 import shutil
 
 from lib import etcdctl
@@ -17,6 +18,7 @@ from sample import (BULK, GOOGLE, HERE, LOCALHOST, RELEASES, SETUP, Sample, call
 from sync.test_mounted_services import SYSTEMCTL
 
 FOLDERS_VERSION = 8  # From this cluster version on, directories are not keys.
+CRL, ENDED = "/etcfs-crl.pem", "# removed member: "
 
 
 class Opened(Sample):
@@ -40,6 +42,13 @@ class Opened(Sample):
         rows = (line.split(" ", 1) for line in load(self.release.listing).splitlines())
         return [line for name, line in rows if name == part and line.split()[0] in kinds]
 
+    def ends_certificates(self, node):
+        """From 0.10.0 on, a backup lists the members' certificates, and a restore adds them to the revocation list."""
+        return "restore" in node.options and node.scheme == "https" and self.release.since("0.10.0")
+
+    def kept(self, node, lines):
+        return [line for line in lines if line.split()[1] != CRL or not self.ends_certificates(node)]
+
 
 def _wait(condition, what):
     return until(condition, READY_SECONDS, what)
@@ -57,8 +66,14 @@ def _wait_converted(node):
 
 def _expect_present(sample, part, node):
     _wait_converted(node)
-    _expect_lines(sample.listed(part, "file"), files(node.mount), f"the files of {node.name}")
-    _expect_lines(sample.listed(part, "key", "user"), keys(node) + users(node), f"the keys and users of {node.name}")
+    _expect_lines(sample.kept(node, sample.listed(part, "file")), sample.kept(node, files(node.mount)),
+                  f"the files of {node.name}")
+    _expect_keys(sample, part, node)
+
+
+def _expect_keys(sample, part, node):
+    _expect_lines(sample.kept(node, sample.listed(part, "key", "user")), sample.kept(node, keys(node) + users(node)),
+                  f"the keys and users of {node.name}")
 
 
 def _expect_whole(sample, part, node):
@@ -151,6 +166,9 @@ def _restore(sample, name, **options):
     sample.certify(node)
     node.options["initial_cluster"] = node.peer
     start(node)
+    if sample.ends_certificates(node):
+        _wait(lambda: load(node / CRL[1:]).count(ENDED) == 3, "the old members' certificates have ended")
+        expect("END X509 CRL" in load(node / CRL[1:]), "the earlier revocation is kept")
     return node
 
 
@@ -161,15 +179,18 @@ def backups_are_restored(sample):
     expect(("reader" in node.members()) == knows_readers != bool(node.logged("readers_unknown")),
            "the read-only member is kept, or the log says that the backup cannot list it")
     for passphrase in (sample.folder / "backups").glob("*.passphrase"):
-        said = node.etcfs("backup", "diff", passphrase.with_suffix(""), "--passphrase-file", passphrase)
-        expect(said == "", f"the encrypted backup {passphrase.stem} has the same files: {said}")
+        differs = sample.ends_certificates(node)
+        said = node.etcfs("backup", "diff", passphrase.with_suffix(""), "--passphrase-file", passphrase,
+                          status=int(differs))
+        expect(re.findall(r"^--- (\S+)", said, re.M) == [CRL] if differs else said == "",
+               f"the encrypted backup {passphrase.stem} has the same files: {said}")
     node.stop()
     node = _restore(sample, "plain")
     _expect_present(sample, "cluster", node)
     node.stop()
     node = _restore(sample, "etcd")
     _wait_converted(node)
-    _expect_lines(sample.listed("cluster", "key", "user"), keys(node) + users(node), "the keys of the etcd snapshot")
+    _expect_keys(sample, "cluster", node)
 
 
 def a_recovered_cluster_shows_everything(sample):
