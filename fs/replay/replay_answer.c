@@ -118,11 +118,13 @@ static struct stat phantom_stat(uint64_t id, bool is_directory)
 	};
 }
 
-/* True for a directory that is gone. The kernel still asks for it while something in it is to be removed. */
-static bool directory_is_gone(struct replay *replay, struct node *node)
+/* The kernel still asks for a directory that is gone while something in it is to be removed. A file that has a buffer
+ * but no remains is a regular one: a new file whose save has failed, or its stand-in (fs/op/stand_in.h). */
+static bool node_is_gone_with_known_type(struct replay *replay, struct node *node, bool *ret_is_directory)
 {
 	struct node_look look = node_look(replay->options.nodes, node, NULL);
-	return look.is_directory && look.state == NODE_GONE;
+	*ret_is_directory = look.is_directory;
+	return look.state == NODE_GONE && (look.is_directory || node_get_stage(replay->options.nodes, node) != NULL);
 }
 
 /* False: nothing is known of the node. Not even its type is known, and with a wrong type the kernel would take it for
@@ -133,9 +135,10 @@ static bool node_stat_of(struct replay *replay, struct node *node, struct stat *
 		ret_stat->st_nlink += replay_links(replay, node_id(node));
 		return true;
 	}
-	if (!directory_is_gone(replay, node))
+	bool is_directory;
+	if (!node_is_gone_with_known_type(replay, node, &is_directory))
 		return false;
-	*ret_stat = phantom_stat(node_id(node), true);
+	*ret_stat = phantom_stat(node_id(node), is_directory);
 	return true;
 }
 

@@ -267,6 +267,38 @@ def a_deliberate_deletion_is_never_undone(cluster):
         expect(not (there / "good").exists(), "it is gone everywhere")
 
 
+def a_change_by_another_node_does_not_lose_the_new_version(cluster):
+    for number, command in enumerate(("chmod 640 good", "echo other >good")):
+        here, there = _directory(cluster, f"raced{number}")
+        with _replacing(here) as fd:
+            sh(command, cwd=there)
+            cluster.wait_applied()
+            os.write(fd, b"new")
+            os.fsync(fd)
+        expect(load(there / "good") == "new", f"the later save wins after {command}")
+
+
+def a_deletion_is_replayed_after_the_new_version_has_failed(cluster):
+    """The runner fails the case if the event is lost."""
+    for is_late in False, True:
+        here, there = _directory(cluster, f"replayed{is_late}")
+        with subprocess.Popen(["timeout", str(scaled(SECONDS)), "inotifywait", "-m", "-e", "delete", here], text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE) as watcher:
+            expect("Setting up" in watcher.stderr.readline() and watcher.stderr.readline(), "the watch is set")
+            with cluster[2].without_replay():
+                with _replacing(here) as fd:
+                    errno_of(os.write, fd, LARGE.encode())
+                    errno_of(os.write, fd, LARGE.encode())
+                    if not is_late:
+                        os.unlink(there / "good")
+                        cluster.wait_applied()
+                if is_late:
+                    os.unlink(there / "good")
+            cluster[2].wait_idle()
+            expect(all("good" in watcher.stdout.readline() for _ in range(2)), "both deletions are reported")
+            watcher.terminate()
+
+
 def a_replacement_continues_after_a_reload(cluster):
     here, there = _directory(cluster, "reload")
     restarts.wait_settled(cluster[2])
@@ -319,6 +351,8 @@ if __name__ == "__main__":
               a_lost_lock_counts, the_old_version_stays_if_its_replacement_is_refused,
               a_replacement_keeps_nothing_of_the_old_version, the_two_versions_are_separate_files,
               a_deliberate_deletion_is_never_undone, watchers_on_other_nodes_get_the_new_version,
+              a_change_by_another_node_does_not_lose_the_new_version,
+              a_deletion_is_replayed_after_the_new_version_has_failed,
               a_replacement_continues_after_a_reload, the_refusal_outlasts_the_inode_a_reload_and_a_crash,
               the_old_version_stays_after_a_crash),
         Group(Cluster(3, write_timeout="3s"), an_outage_counts, a_rewrite_that_lacks_a_write_is_not_saved,
