@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "base/problem.h"
+#include "store/object/top.h"
 
 enum { SELECTION_PAGE = 128 /* children that are listed at once */ };
 
@@ -49,11 +50,14 @@ static void selection_add(struct selection *selection, struct bytes key, uint64_
 	                                              .age = age});
 }
 
-/* Below a default ACL, a client's put also creates folders, which have the attributes that they inherit. */
+/* Root's keys count too, because many clients run as root. Only those that the system obeys do not. A folder without
+ * any attributes comes from the mount, whereas a client's put creates folders with the attributes that they inherit. */
 static bool record_is_clients(struct kv_view *view, const struct kv_record *record)
 {
-	return kv_is_transient(view, record) ||
-	       (record->is_hidden && record->attr.size != 0 && !attr_is_set(record->attr));
+	if (kv_is_transient(view, record))
+		return true;
+	bool is_of_mount = attr_is_set(record->attr) || (record->is_hidden && record->attr.size == 0);
+	return !is_of_mount && !top_is_obeyed(record->key);
 }
 
 /* A key that ends in '/' is only a directory, and those are counted separately. */

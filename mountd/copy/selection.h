@@ -2,7 +2,7 @@
 /*
  * Decides which keys of etcd's clients the copy has. A key of a few bytes takes a block and an inode in each tree, so
  * these keys and their directories get a fixed budget. Every name costs at least one block, so the budget limits the
- * inodes too. The administrator's files are not counted, and are always copied. kv_is_transient() tells the two apart.
+ * inodes too. Files with attributes of their own are not counted, and are always copied.
  *
  * While all client keys fit, the selection only follows the changes. Once they do not, the store is scanned, and the
  * budget is shared: in each directory, every subdirectory gets an equal part, and so do the directory's own keys taken

@@ -11,7 +11,7 @@
 
 enum { FLOOD = SELECTION_BLOCKS_MAX + 1000, BATCH = 100, FEW = 20 };
 
-/* Puts PREFIX0SUFFIX, PREFIX1SUFFIX, … as an etcd client. They are open, which makes them transient. */
+/* Puts PREFIX0SUFFIX, PREFIX1SUFFIX, … as an etcd client. They have no attributes. */
 static void put_keys(struct copied *copied, const char *prefix, const char *suffix, size_t count, size_t value_bytes)
 {
 	for (size_t done = 0; done < count;) {
@@ -21,8 +21,8 @@ static void put_keys(struct copied *copied, const char *prefix, const char *suff
 		size_t size = 0;
 		for (; size < BATCH && size * value_bytes < (1 << 19) && done < count; size++, done++) {
 			const char *key = arena_format(&arena, "%s%zu%s", prefix, done, suffix);
-			ops[size] = (struct kv_op){.kind = KV_PUT,
-			                           .put = {.key = bytes_of_string(key), .value = value, .opens = true}};
+			ops[size] =
+			    (struct kv_op){.kind = KV_PUT, .put = {.key = bytes_of_string(key), .value = value}};
 		}
 		copied_apply(copied, ops, size);
 	}
