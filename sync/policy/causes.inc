@@ -274,7 +274,7 @@ CAUSE(GROUP_HELD, "primary-group-held", RULE, WHEN_FIXED, PUSH | REVOCATION, "Re
       .unadvised = PUSH)
 CAUSE(ACCOUNT_PART_HELD, "account-part-held", RULE, WHEN_FIXED, REVOCATION, "Resolve the account's other hold.",
       "another entry for this account is on hold or missing")
-CAUSE(UID_REUSED, "uid-reused", ERROR, WHEN_FIXED, PUSH | REVOCATION, "Secure or move the deleted user's files.",
+CAUSE(UID_REUSED, "uid-reused", ERROR, WHEN_FIXED, PUSH | REVOCATION, "Free the UID as the message says.",
       "it would reuse a deleted user's UID, and {problem}",
       .unadvised = PUSH)
 

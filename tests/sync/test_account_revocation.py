@@ -357,6 +357,17 @@ def the_processes_of_the_same_or_a_later_user_hold_nothing(site):
             rounds(b, a)
 
 
+def the_old_uid_of_a_renumbered_user_is_not_free_either(site):
+    with sharing(site, WITH_RARE_UID) as (a, b):
+        with _running(b):
+            a.sh("usermod -u 1500 bert")
+            rounds(a, b)
+            a.sh(f"useradd -u {UID} carl")
+            rounds(a)
+            expect("still has processes" in rounds(b, status=1) and not lines(b, "carl", "passwd"), "carl is held")
+        rounds(b)
+
+
 def a_local_useradd_does_not_hide_the_deleted_users_processes(site):
     with sharing(site, WITH_RARE_UID) as (a, b):
         with _running(b):
