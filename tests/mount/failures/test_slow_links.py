@@ -21,8 +21,8 @@ class Slowed(Networked):
         super().__init__(write_timeout=f"{WAIT_SECONDS}s", **options)
 
     @contextlib.contextmanager
-    def slow_link(self, sender):
-        """Limits what the node sends. The block must cause no election, and may send the file less than twice."""
+    def slow_link(self, sender, connections=1):
+        """Limits what the node sends. The block must cause no election, and send the file once on each connection."""
         device = f"tc -n {self._space(sender)} -s -j qdisc {{}} dev eth0 root"
         term = self.leader().status()["term"]
         sh(device.format("add") + f" tbf rate {8 * FILE_BYTES // SEND_SECONDS}bit burst 16kb limit 4mb")
@@ -34,7 +34,7 @@ class Slowed(Networked):
         finally:
             sh(device.format("del"))
         expect(all(node.status()["term"] == term for node in self.running), "there was no election")
-        expect(FILE_BYTES < sent < 2 * FILE_BYTES, f"{sender.name} has sent the file once, in {sent} bytes")
+        expect(FILE_BYTES < sent < (connections + 1) * FILE_BYTES, f"{sender.name} has sent {sent} bytes")
 
 
 def _pair(cluster):
@@ -75,15 +75,17 @@ def a_followers_save_comes_back_slowly(cluster):
     expect(leader.status()["applied"] - entries < 6, "the follower has not repeated its proposal")
 
 
-def _catch_up(cluster, leader, absent, content):
-    with cluster.slow_link(leader):
+def _catch_up(cluster, leader, absent, content, connections=1):
+    with cluster.slow_link(leader, connections):
         absent.start().wait_ready(WAIT_SECONDS)
     expect((absent / "large").read_bytes() == content, "it has the file")
 
 
 def a_member_catches_up_from_the_log(cluster):
+    """The leader uses the member's connection until it has dialled its own. A heartbeat on the new one can overtake the
+    file, which then looks lost."""
     leader, _, absent = _pair(cluster)
-    _catch_up(cluster, leader, absent, _save(leader))
+    _catch_up(cluster, leader, absent, _save(leader), connections=2)
 
 
 def a_member_catches_up_from_a_snapshot(cluster):
