@@ -283,9 +283,9 @@ def the_former_command_line_goes_on_working(cluster):
     expect(json.loads(etcfs("status", "--json"))["has_quorum"] and "n3" in etcfs("status"), "status")
     expect("/by-hand" in etcfs("log", "--limit", "1", "/by-hand"), "log")
     sh(logged_in(UID, f"{BUILDDIR / 'etcfs'} together -m why {cluster[1] / 'set'} touch {cluster[1] / 'set/why'}"))
-    expect("why" not in (said := etcfs("log", "--limit", "1", "/set")).replace("/why", ""), f"log says {said}")
-    ours = cluster[1].etcfs("log", "--revisions", "--limit", "1", "/set")
-    expect([line.split(" for ")[0] for line in ours.splitlines()] == said.splitlines(), f"--revisions prints {ours}")
+    words = "log", "--limit", "1", "/set"
+    said, ours = etcfs(*words), cluster[1].etcfs(*words)
+    expect("| why" in said and said == ours, f"the former log says {said}, and ours {ours}")
     expect("n2" in etcfs("members"), "members")
     etcfs("del", "/by-hand")
 
