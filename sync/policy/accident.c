@@ -86,7 +86,7 @@ static enum cause_code accident_find_return(const struct name *name, const struc
 		return CAUSE_NONE;
 	if (accident_is_in_restore(name, circumstances) && accident_looks_old(name))
 		return mark;
-	if (match == EARLIER_LAST_OWN || !name_exists(name, SIDE_LOCAL))
+	if ((match == EARLIER_LAST_OWN && !circumstances->is_restore) || !name_exists(name, SIDE_LOCAL))
 		return name->facts.is_backdated ? mark : CAUSE_NONE;
 	return match != EARLIER_NONE ? mark : CAUSE_NONE;
 }

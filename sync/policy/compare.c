@@ -14,14 +14,20 @@ static void compare_unmark(struct name *name)
 		name->saved.mark = CAUSE_NONE;
 }
 
-/* The answer to a publication was lost. If the cluster has that version, it arrived, and is the base. If the cluster
- * has a third version, nobody can tell whether its author had seen this one. */
+void compare_confirm(struct name *name)
+{
+	if (!name->saved.publishing.is_open || !version_equal(&name->at[SIDE_CLUSTER], &name->saved.publishing.version))
+		return;
+	earlier_add(name, &name->base, SIDE_LOCAL);
+	name->base = name->at[SIDE_CLUSTER];
+	name->saved.publishing.is_open = false;
+}
+
+/* The answer to a publication was lost. If the cluster has a third version, nobody can tell whether its author had seen
+ * this one. */
 static void compare_lost_answer(struct name *name)
 {
-	if (version_equal(&name->at[SIDE_CLUSTER], &name->saved.publishing.version)) {
-		earlier_add(name, &name->base, SIDE_LOCAL);
-		name->base = name->at[SIDE_CLUSTER];
-	} else if (name->saved.stamps[SIDE_CLUSTER] != name->saved.publishing.stamp) {
+	if (name->saved.stamps[SIDE_CLUSTER] != name->saved.publishing.stamp) {
 		earlier_add(name, &name->base, SIDE_CLUSTER);
 		earlier_add(name, &name->saved.publishing.version, SIDE_CLUSTER);
 		name->base = VERSION_UNKNOWN;

@@ -4,6 +4,8 @@
 
 #include "sync/policy/context.h"
 
+/* Before the refusals. If the answer to a publication was lost, but the cluster has that version, it is the base. */
+void compare_confirm(struct name *name);
 /* Before the first row: forgets the previous decision, and ends the marks whose causes are gone. */
 void compare_begin(struct name *name);
 

@@ -130,6 +130,17 @@ void generated_note(struct names *names, const struct reload_run *last, int64_t 
 	generated_note_unchanged(names, last, now_ns);
 }
 
+void generated_reopen(struct names *names)
+{
+	FOR_EACH_NAME(name, names) {
+		if (name->saved.mark != CAUSE_GENERATED)
+			continue;
+		name->saved.mark = CAUSE_NONE;
+		name->saved.rewrites = GENERATED_SUSPECT;
+		name->saved.is_reloaded = false;
+	}
+}
+
 static bool generated_is_recent(const struct name *name, int64_t now_ns)
 {
 	return name->saved.changed_ns > now_ns - GENERATED_QUIET_NS && name->saved.changed_ns <= now_ns;

@@ -22,6 +22,8 @@ struct reload_run {
 
 /* After a local listing. */
 void generated_note(struct names *names, const struct reload_run *last, int64_t now_ns);
+/* After `sync add`, whose new reload or exception may show that a held file was an edit: repeats the experiment. */
+void generated_reopen(struct names *names);
 /* Whether the file has to wait for the experiment. */
 bool generated_is_suspect(const struct name *name);
 /* Whether a further reload has also rewritten the suspected file. One more reload then decides if it is generated. */

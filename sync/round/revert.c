@@ -408,6 +408,11 @@ static void revert_note(struct round *round, struct name *name, const char *kept
 	name->facts.refusals[SIDE_LOCAL] = NO_CAUSE;
 	name->saved.is_reloaded = false;
 	if (reverts && name->saved.tested.is_incoming) {
+		if (name->saved.mark != CAUSE_NONE) { /* a second attempt would publish the held version as an edit */
+			name->saved.tested.new = name->base;
+			name->saved.tested.is_edit = false;
+			name->saved.mark = CAUSE_NONE;
+		}
 		name->base = *to;
 		name->saved.base_revision = name->saved.tested.old_revision;
 	}

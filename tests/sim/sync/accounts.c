@@ -154,11 +154,14 @@ static bool account_delete(struct machine *machine)
 
 void accounts_delete_unpublished(struct machine *machine)
 {
-	for (size_t at = 0; at < COUNT_OF(people) && tools_can_run(machine); at++)
-		if (strstr(machine->report_text, FORMAT("[%s in " GROUP ": its ID is already used", people[at])) !=
-		        NULL &&
-		    view_get(checker_cluster_view(machine), FORMAT("/%s:passwd", people[at])).mode == 0)
+	for (size_t at = 0; at < COUNT_OF(people) && tools_can_run(machine); at++) {
+		const char *name = FORMAT("/%s:group", people[at]);
+		const char *hold = FORMAT("[%s in " GROUP ": its ID is already used", people[at]);
+		const struct file local = view_get(checker_view(machine), name);
+		if (strstr(machine->report_text, hold) != NULL && local.mode != 0 &&
+		    local.hash != view_get(checker_cluster_view(machine), name).hash)
 			delete_user(machine, people[at]);
+	}
 }
 
 static bool account_toggle_lock(struct machine *machine)

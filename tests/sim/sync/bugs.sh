@@ -22,4 +22,12 @@ tests/sim/sync/sim --seed 35590 # a restore brings back a sudoers file, while an
 tests/sim/sync/sim --seed 47840 # /etc is restored just after userdel has kept a deletion from being applied
 tests/sim/sync/sim --seed 33261 # a typo is pushed with a revocation, while the cluster's versions are refused
 tests/sim/sync/sim --seed 51143 # a failing change replaces an edit whose publication got no answer
+tests/sim/sync/sim --seed 55021 # a restore of /etc changes only the mode of a file
+tests/sim/sync/sim --seed 40411 # a package changes a file while an incoming change of it is failing its test
+tests/sim/sync/sim --seed 42185 # two files are saved during a reload that also generates one
+tests/sim/sync/sim --seed 43097 # the answer to a revocation is lost while the cluster's directory is private
+# These seeds have found gaps in the checker.
+for seed in 36148 44274 47465 51227; do
+	tests/sim/sync/sim --seed $seed
+done
 exec tests/sim/sync/sim --bugs

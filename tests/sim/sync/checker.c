@@ -162,13 +162,14 @@ static bool file_has_content_of(struct file file, struct file other)
 }
 
 /* "Earlier states": `cp` restores a file's old content, but leaves its present mode and owner. So sync recognizes an
- * earlier version by the content alone. */
+ * earlier version by the content alone. If sync is not running, it takes that for a restore of all changed files. */
 static void except_earlier_content(const struct machine *machine, struct file old, struct file new)
 {
 	for (EACH_NOTE(note))
 		if (note_is(note, NOTE_HAD, machine, any_version(new.name)) && file_has_content_of(new, note->file) &&
 		    !file_has_content_of(new, old))
-			checker_excuse(EXCUSES_HOLDS, machine, new.name, "earlier-content");
+			checker_excuse(EXCUSES_HOLDS, machine, machine->worker != NULL ? new.name : ALL_FILES,
+			               "earlier-content");
 }
 
 static void checker_note_edit(struct machine *machine, struct file old, struct file new)

@@ -179,6 +179,18 @@ static bool except_moved_rule(const struct machine *machine, const struct note *
 	return false;
 }
 
+/* "The last administrator". A report lists only the first held files, so it may not name that reason. */
+static bool except_last_administrator(const struct machine *machine, const char *name)
+{
+	const struct view files = checker_view(machine);
+	const char *membership = FORMAT("%.*s:member:sudo", (int)strcspn(name, ":"), name);
+	bool is_last = machine->report->held > machine->report->n_files;
+	for (EACH_FILE(file, files))
+		is_last &= strstr(file->name, ":member:sudo") == NULL || strcmp(file->name, membership) == 0;
+	return view_get(files, membership).mode != 0 &&
+	       (is_last || strstr(machine->report_text, "without an administrator") != NULL);
+}
+
 static bool except_revocation(const struct machine *machine, const struct note *revoked)
 {
 	const struct file local = view_get(checker_view(machine), revoked->file.name);
@@ -190,17 +202,12 @@ static bool except_revocation(const struct machine *machine, const struct note *
 	bool except_all_deleted = is_held && strstr(machine->report_text, "files were removed") != NULL;
 	/* "How sync handles changes to access": these conflicts are held on request. */
 	bool except_on_conflict_hold = is_held && machine->synced.on_conflict == SYNCED_CONFLICT_HOLD;
-	/* "The last administrator". */
-	bool except_last_administrator =
-	    strstr(machine->report_text, "without an administrator") != NULL &&
-	    view_get(checker_view(machine), FORMAT("%.*s:member:sudo", (int)strcspn(local.name, ":"), local.name))
-	            .mode != 0;
 	return excuses_count("access granted again", machine_has_granted(machine, revoked)) ||
 	       excuses_count("access of a locked account", except_locked_account(machine, local.name)) ||
 	       excuses_count("access after restore-cluster", except_restored_cluster) ||
 	       excuses_count("access after all files were deleted", except_all_deleted) ||
 	       excuses_count("access with --on-conflict hold", except_on_conflict_hold) ||
-	       excuses_count("access of the last administrator", except_last_administrator) ||
+	       excuses_count("access of the last administrator", except_last_administrator(machine, local.name)) ||
 	       excuses_count("access during a pause", except_paused(machine, local, wanted)) ||
 	       excuses_count("access by a moved rule", is_held && except_moved_rule(machine, revoked));
 }

@@ -154,6 +154,9 @@ static bool edit_slowly(struct machine *machine)
 	inode_truncate(inode);
 	inode_append(inode, bytes_of(text, size));
 	checker_see_accident(machine, "half of a save");
+	/* Until the save changes the content, the last known writer is still the boot script. */
+	if (view_get(checker_view(machine), machine->writer.file.name).hash == machine->scripted.hash)
+		checker_excuse(EXCUSES_HOLDS, machine, machine->writer.file.name, "slow-save-after-boot-script");
 	timer_set(world_one_in(30) ? 70 * SECONDS : world_between_ms(10, 6000), slow_save_end, machine);
 	return true;
 }
