@@ -354,6 +354,14 @@ struct aim { /* the nodes that a fault affects */
 	uint64_t target, a, b;
 };
 
+/* These faults have several steps, and choose their own nodes. */
+static void (*const faults_scripts[FAULT_COUNT])(struct cluster *cluster, struct random *dice) = {
+    [FAULT_ROUT] = faults_rout,
+    [FAULT_OVERTAKE] = faults_overtake,
+    [FAULT_AMNESIA] = faults_amnesia,
+    [FAULT_REGROUP] = faults_regroup,
+};
+
 static void faults_dispatch(struct cluster *cluster, enum fault fault, struct aim aim, struct random *dice)
 {
 	switch (fault) {
@@ -416,16 +424,10 @@ static void faults_dispatch(struct cluster *cluster, enum fault fault, struct ai
 		faults_disconnect(cluster, dice_chance(dice, 500000) ? aim.target : aim.a, aim.b);
 		break;
 	case FAULT_ROUT:
-		faults_rout(cluster, dice);
-		break;
 	case FAULT_OVERTAKE:
-		faults_overtake(cluster, dice);
-		break;
 	case FAULT_AMNESIA:
-		faults_amnesia(cluster, dice);
-		break;
 	case FAULT_REGROUP:
-		faults_regroup(cluster, dice);
+		faults_scripts[fault](cluster, dice);
 		break;
 	case FAULT_COUNT:
 		break;
