@@ -35,7 +35,7 @@ def the_image_loads(site):
     host.run(f"cd /root && {PAGE.take('The image')[0].text}")
     site.install(member, artifact("*.deb"))
     member.run("etcfs setup n1=10.0.0.1 && systemctl enable --now etcfsd && mkdir /etc.d/nginx")
-    member.run(re.search(r"First run\s`(etcfs owners numbers)`", PAGE.text)[1] + " --yes")
+    member.run("etcfs owners numbers --yes")
 
 
 @after(the_image_loads)

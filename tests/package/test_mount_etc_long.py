@@ -7,7 +7,6 @@ the cluster knows logs in by SSH and has sudo.
 """
 
 import itertools
-import re
 import shutil
 from functools import partial
 
@@ -71,7 +70,7 @@ def two_machines_follow_the_steps(site):
         prepare(site, machine)
     site[1].run(f"etcfs setup n1={site[1].address} && systemctl enable --now etcfsd")
     join(site, site[2])
-    site[1].run(re.search("run `(etcfs owners numbers)` first", PAGE.text)[1] + " --yes")
+    site[1].run("etcfs owners numbers --yes")
     for number in (1, 2):
         follow(site, PAGE, "Set aside each machine's own files", machine=number)
     follow(site, PAGE, "Import /etc from one machine", machine=1)

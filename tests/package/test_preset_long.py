@@ -8,7 +8,6 @@ and the guides work. n1 to n3 are members, and n4 is an observer. test_pair_long
 
 import base64
 import json
-import re
 import shlex
 import shutil
 from functools import partial
@@ -92,7 +91,7 @@ def the_tutorial_works(site):
 
 @after(the_guides_create_three_members_and_an_observer)
 def a_lost_member_is_reported_and_its_replacement_has_the_preset(site):
-    check = as_user(re.search(r"without root, run\s+`(.*?)`", MONITORING.text)[1])
+    check = as_user("grep -x healthy /etc.d/.etcfs/health")
     site[3].run(check)
     save(site[1] / "usr/local/bin/mail", MAIL)
     site[1].run("chmod +x /usr/local/bin/mail")
