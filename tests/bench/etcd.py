@@ -12,7 +12,7 @@ from lib.cluster import Ports
 from lib.etcd import etcd_of_go
 from lib.harness import expect, until
 
-VERSION = "v3.7.5"
+VERSION = etcd_of_go.VERSION
 STOP_SECONDS = 60
 
 

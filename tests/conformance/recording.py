@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The answers of etcd 3.7.4 to the random requests, in recorded/. They replace etcd where Go is missing.
+"""The answers of etcd 3.7 to the random requests, in recorded/. They replace etcd where Go is missing.
 
 A file has one seed, and a line has one step: its first method, and its answers as JSON. To keep lines short, the usual
 header is written as its revision, and a record as `KEY=VALUE CREATED CHANGED vVERSION LEASE`. No field is lost.

@@ -1,6 +1,6 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Sends random requests to etcfsd, and compares whole answers with the recorded ones of etcd 3.7.4.
+"""Sends random requests to etcfsd, and compares whole answers with the recorded ones of etcd 3.7.
 
     BUILDDIR=build tests/conformance/test_chance.py [--show] [seed_N...]
 

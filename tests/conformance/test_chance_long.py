@@ -1,6 +1,6 @@
 #!/usr/bin/env -S PYTHONPATH=tests python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Sends random requests to etcd 3.7.4 and to etcfsd, and compares whole answers. Go builds that etcd once.
+"""Sends random requests to etcd 3.7 and to etcfsd, and compares whole answers. Go builds that etcd once.
 
     BUILDDIR=build tests/conformance/test_chance_long.py    also checks the recording, and the intended differences
     ... SEED=77 test_chance_long.py [--show] live           only compares, with any seed

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The intended differences between etcfs and etcd 3.7.4 that random requests meet, each with its reason.
+"""The intended differences between etcfs and etcd 3.7 that random requests meet, each with its reason.
 
 Nothing is left out of the comparison for them. etcd gets another request, to which it gives the answer that etcfs must
 give, or one field of its answer is corrected. etcfs always gets the request as it was drawn, and its answer stays as it

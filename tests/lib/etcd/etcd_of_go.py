@@ -12,7 +12,7 @@ from pathlib import Path
 from lib.etcd.servers import Etcd
 from lib.harness import Skip, scaled
 
-VERSION, BEFORE, OLDER = "v3.7.4", "v3.6.17", "v3.5.21"
+VERSION, BEFORE, OLDER = "v3.7.5", "v3.6.18", "v3.5.37"
 MODULES = {"etcd": "go.etcd.io/etcd/server/v3", "etcdctl": "go.etcd.io/etcd/etcdctl/v3",
            "etcdutl": "go.etcd.io/etcd/etcdutl/v3"}
 FOLDER = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "etcfs-tests")
