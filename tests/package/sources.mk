@@ -10,7 +10,8 @@ PACKAGE_TESTS = \
 	tests/package/test_working_directory.py
 PACKAGE_TESTS_EXHAUSTIVE = \
 	tests/package/test_manual.py \
-	tests/package/test_names.py
+	tests/package/test_names.py \
+	tests/package/test_systemd.py
 # A completion gives up after half a second.
 PACKAGE_TESTS_ALONE = tests/package/test_completion.py
 PACKAGE_TESTS_LONG = tests/package/test_ansible_long.py tests/package/test_ephemeral_long.py \
