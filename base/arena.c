@@ -27,10 +27,7 @@ struct arena_block {
 
 /* A block that is reused would hide stale pointers from a sanitizer. So a sanitized build frees every block, and marks
  * the parts of a block that were not handed out, including the padding, as inaccessible. */
-#ifndef __has_feature
-#define __has_feature(feature) 0 /* NOLINT(bugprone-reserved-identifier): clang's test, which gcc 12 lacks */
-#endif
-#if defined(__SANITIZE_ADDRESS__) || __has_feature(address_sanitizer)
+#if __has_feature(address_sanitizer)
 #include <sanitizer/asan_interface.h>
 #define ARENA_REUSES_BLOCKS false
 #else

@@ -100,7 +100,7 @@ static struct mount_table mount_table_load(const char *process, size_t bytes_max
 		table.all = arena_more(arena, table.all, table.count, sizeof mount);
 		table.all[table.count++] = mount;
 	}
-	fclose(file);
+	fclose(file); /* NOLINT(clang-analyzer-unix.Malloc): the analyzer overlooks AUTO_FREE after getline() */
 	return table;
 }
 

@@ -99,7 +99,7 @@ static bool running_owns_row_in(pid_t daemon, const char *table, unsigned port)
 	bool owns = false;
 	while (!owns && getline(&row, &size, rows) >= 0)
 		owns = running_owns_row(daemon, row, port);
-	fclose(rows);
+	fclose(rows); /* NOLINT(clang-analyzer-unix.Malloc): the analyzer overlooks AUTO_FREE after getline() */
 	return owns;
 }
 

@@ -32,14 +32,6 @@ def changed_files(source=former.SOURCE, release=former.NEWEST):
     return {*re.findall(r"(?m)^\+\+\+ b/([^\t\n]*)", patch), *untracked.splitlines()}
 
 
-def newest_first(names, source=former.SOURCE, release=former.NEWEST):
-    """Sorts changed files by their last commit. Those with uncommitted changes come first."""
-    listed = _git(source, "diff", "--name-only", "--relative", "HEAD")
-    listed += _git(source, "log", "--name-only", "--relative", "--format=", f"{release}..HEAD")
-    places = {name: place for place, name in enumerate(dict.fromkeys(listed.splitlines()))}
-    return sorted(names, key=lambda name: (places.get(name, -1), name))
-
-
 def sources_of(program, build=BUILDDIR):
     """The files from which a program was built, or None if the build has not recorded them. The debug information names
     the C files that the linker has chosen from the libraries, and the compiler's dependency files name the headers."""

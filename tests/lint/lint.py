@@ -16,7 +16,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 from rules import FOLDERS, RULES, unknown_folders  # noqa: E402
 from source import Source  # noqa: E402
-from tools import (compiler_flags, complaints_of, find_clang, pyflakes, run_checks, shellcheck,  # noqa: E402
+from tools import (compiler_flags, complaints_of, find_clang, ruff, run_checks, shellcheck,  # noqa: E402
                    side_by_side, stale_exemptions, yamllint)
 
 ROOT = Path(os.environ.get("SRCDIR") or Path(__file__).resolve().parents[2])
@@ -78,4 +78,4 @@ def headers_compile_alone(root):
 
 
 if __name__ == "__main__":
-    sys.exit(run_checks(ROOT, rules, clang_format, headers_compile_alone, pyflakes, shellcheck, yamllint))
+    sys.exit(run_checks(ROOT, rules, clang_format, headers_compile_alone, ruff, shellcheck, yamllint))

@@ -224,7 +224,7 @@ class Rules(unittest.TestCase):
             print(f"SKIP {self.id()}: {why}")
 
     def test_each_linter_finds_a_fault_unless_the_file_is_exempt(self):
-        samples = ((tools.pyflakes, "a.py", "import os\n"), (tools.shellcheck, "a", "#!/bin/sh\necho $1\n"),
+        samples = ((tools.ruff, "a.py", "import os\n"), (tools.shellcheck, "a", "#!/bin/sh\necho $1\n"),
                    (tools.clang_tidy, "a.c", "int f(void) { int *p = 0; return *p; }\n"),
                    (tools.clang_tidy, "a.h", "#define TWICE(a) a * 2\n"))
         for linter, name, text in samples:
@@ -232,23 +232,12 @@ class Rules(unittest.TestCase):
                 (root / "tests/lint").mkdir(parents=True)
                 (root / "tests" / name).write_text(text)
                 shutil.copy(ROOT / ".clang-tidy", root)
-                with mock.patch.dict(os.environ, HEADER_FLAGS="", BUILDDIR=str(root)):
+                with mock.patch.dict(os.environ, HEADER_FLAGS="", BUILDDIR=os.environ.get("BUILDDIR", str(root))):
                     (root / tools.EXEMPT).write_text("# a comment\n")
                     self.assertIn(f"tests/{name}:", "".join(linter(root)))
                     (root / tools.EXEMPT).write_text(f"tests/{name}\ntests/gone.c\n")
                     self.assertEqual(linter(root), [])
                 self.assertEqual(["gone.c" in line for line in tools.stale_exemptions(root)], [True])
-
-    def test_the_analyzer_can_be_limited_to_some_files(self):
-        with self.folder_for_a_tool() as root, mock.patch.dict(os.environ, HEADER_FLAGS="", BUILDDIR=str(root)):
-            (root / "tests/lint").mkdir(parents=True)
-            (root / tools.EXEMPT).touch()
-            shutil.copy(ROOT / ".clang-tidy", root)
-            for name in ("old.c", "new.c"):
-                (root / "tests" / name).write_text("#define TWICE(a) a * 2\nint f(void) { int *p = 0; return *p; }\n")
-            new, old = tools.clang_tidy(root, {"tests/new.c"})
-        found = [("[bugprone-" in said, "[clang-analyzer-" in said) for said in (new, old)]
-        self.assertEqual(found, [(True, True), (True, False)])
 
     def test_a_missing_tool_is_reported(self):
         with mock.patch.dict(os.environ, PATH=""), mock.patch.object(sys, "argv", ["lint"]):

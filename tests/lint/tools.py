@@ -12,15 +12,19 @@ import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from rules import FOLDERS, OTHER_FOLDERS
 
 EXEMPT = "tests/lint/exempt.txt"
-CLANG_VERSION = 14  # Debian 12's. Other versions format differently, and have other checks.
+# Other versions have other checks, and would format the existing files differently.
+CLANG_VERSIONS = {"clang-format": 14, "clang-tidy": 22}
 # clang-tidy builds a large heap from small blocks. It is about a sixth faster if malloc uses huge pages, keeps freed
 # memory, and caches more blocks.
 _TIDY_MALLOC = ":".join(f"glibc.malloc.{setting}" for setting in (
     "hugetlb=1", f"top_pad={32 << 20}", f"mmap_threshold={32 << 20}", f"trim_threshold={1 << 30}", "tcache_count=1000"))
+# With its default of 225,000 steps for each function, the analyzer alone would take half an hour of CPU time.
+_ANALYZER_LIMIT = "-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"
 _SHELL = re.compile(rb"#!.*\b(ba)?sh\b")
 
 
@@ -57,10 +61,11 @@ def find(*names):
 
 
 def find_clang(tool):
-    program = find(f"{tool}-{CLANG_VERSION}", tool)
+    version = CLANG_VERSIONS[tool]
+    program = find(f"{tool}-{version}", tool)
     said = subprocess.run([program, "--version"], capture_output=True, text=True, check=True).stdout
-    if f"version {CLANG_VERSION}." not in said:
-        raise Missing(f"{tool} is not of version {CLANG_VERSION}")
+    if f"version {version}." not in said:
+        raise Missing(f"{tool} is not of version {version}")
     return program
 
 
@@ -83,9 +88,11 @@ def side_by_side(check, items):
         return [text for complaints in pool.map(check, items) for text in complaints]
 
 
-def pyflakes(root):
-    program, names = find("pyflakes3", "pyflakes"), checked_files(root, ".py")
-    return complaints_of(root, program, *names) if names else []
+def ruff(root):
+    installed = Path(os.environ.get("BUILDDIR", root / "build"), "tools/bin/ruff")  # by ./bootstrap check
+    program, names = installed if installed.exists() else find("ruff"), checked_files(root, ".py")
+    options = "--quiet", "--no-cache", "--output-format=concise", f"--config={Path(__file__).with_name('ruff.toml')}"
+    return complaints_of(root, program, "check", *options, *names) if names else []
 
 
 def shellcheck(root):
@@ -99,16 +106,14 @@ def yamllint(root):
     return complaints_of(root, program, "--strict", "--format=parsable", "-d", config, *names) if names else []
 
 
-def clang_tidy(root, analyzed=None):
-    """A header is checked as a file of its own, because all files that include it may be exempt. The static analyzer
-    takes nine tenths of the time, so `analyzed` can limit it to some files. All other checks run on every file."""
+def clang_tidy(root):
+    """A header is checked as a file of its own, because all files that include it may be exempt."""
     program = find_clang("clang-tidy")
-    flags = ["-x", "c", *shlex.split(compiler_flags()), "-w"]  # warnings are the job of the build
+    flags = ["-x", "c", *shlex.split(compiler_flags()), "-w", *_ANALYZER_LIMIT]  # warnings are the job of the build
 
     def check(name):
-        checks = [] if analyzed is None or name in analyzed else ["--checks=-clang-analyzer-*"]
         # The flags have paths from the build directory.
-        return complaints_of(os.environ["BUILDDIR"], program, "--quiet", *checks, root / name, "--", *flags,
+        return complaints_of(os.environ["BUILDDIR"], program, "--quiet", root / name, "--", *flags,
                              GLIBC_TUNABLES=_TIDY_MALLOC)
 
     return side_by_side(check, checked_files(root, ".c", ".h"))

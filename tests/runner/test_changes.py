@@ -8,7 +8,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from lib.changes import changed_files, newest_first, sources_of
+from lib.changes import changed_files, sources_of
 from lib.harness import expect, sh
 from lib.runner import cases_in, run
 
@@ -31,8 +31,6 @@ def edited_and_new_files_have_changed_but_moved_ones_have_not(_):
             {COMMIT}; echo >>dirty.c; touch untracked.c""", cwd=top)
         _same(changed_files(top, "release"),
               {"edited.c", "shortened.c", "to/both.c", "added.c", "dirty.c", "untracked.c"})
-        _same(newest_first({"added.c", "dirty.c", "untracked.c"}, top, "release"),
-              ["untracked.c", "dirty.c", "added.c"])
 
 
 def nothing_is_known_without_the_release(_):

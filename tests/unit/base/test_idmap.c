@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/check.h"
 #include "base/file.h"
 #include "tests/unit/unit.h"
 
@@ -18,7 +19,7 @@ static void save_users(const char *text)
 	char path[PATH_MAX];
 	snprintf(path, sizeof path, "%s/passwd", directory);
 	FILE *file = fopen(path, "we");
-	assert_non_null(file);
+	check(file != NULL);
 	fputs(text, file);
 	assert_int_equal(fclose(file), 0);
 }
