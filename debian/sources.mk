@@ -17,4 +17,4 @@ SUITE = bookworm
 DEB_REVISION =
 .PHONY: deb
 deb: dist
-	$(srcdir)/debian/build-in-clean-root $(distdir).tar.xz '$(PACKAGE_VERSION)$(DEB_REVISION)' $(SUITE)
+	CC='$(CC)' $(srcdir)/debian/build-in-clean-root $(distdir).tar.xz '$(PACKAGE_VERSION)$(DEB_REVISION)' $(SUITE)

@@ -2,6 +2,7 @@
 include packaging/ansible/sources.mk
 EXTRA_DIST += \
 	packaging/check-symbols \
+	packaging/compiler.sh \
 	packaging/deb.control \
 	packaging/etcfs.spec \
 	packaging/image \
@@ -12,9 +13,12 @@ EXTRA_DIST += \
 
 # These libraries are linked statically, in this order. Their licenses and sources are collected from this list, too.
 STATIC_LIBS = rocksdb snappy z bz2 lz4 zstd nng mbedtls mbedx509 mbedcrypto fuse3 protobuf-c http_parser \
-	nghttp2 jansson crypt stdc++
+	nghttp2 jansson crypt
+# The C++ library is Debian's too, and not the compiler's, because RocksDB was built for it.
+TRIPLET = $(or $(host_alias),$(shell uname -m)-linux-gnu)
+STATIC_FILES = $(STATIC_LIBS:%=/usr/lib/$(TRIPLET)/lib%.a) /usr/lib/gcc/$(TRIPLET)/12/libstdc++.a
 # glibc stays dynamic because NSS modules crash in a static program, and OpenSSL so that the system keeps updating it.
-PORTABLE_LIBS = $(patsubst %,-l:lib%.a,$(STATIC_LIBS)) $(OPENSSL_LIBS) -lm
+PORTABLE_LIBS = $(STATIC_FILES) $(OPENSSL_LIBS) -lm
 PORTABLE_FLAGS = $(AM_LDFLAGS) -Wl,--as-needed,--gc-sections
 
 # The same object files as in the native programs.
@@ -40,9 +44,10 @@ pack:
 	@test '$(prefix) $(sysconfdir)' = '/usr /etc' || \
 		{ echo 'make pack: configure this build with --prefix=/usr --sysconfdir=/etc' >&2; exit 1; }
 	@$(MAKE) $(AM_MAKEFLAGS) portable $(if $(filter sources,$(FORMATS)),dist)
-	MAKE='$(MAKE)' CC='$(CC)' STRIP='$(or $(STRIP),strip)' STATIC_LIBS='$(STATIC_LIBS)' \
+	MAKE='$(MAKE)' TRIPLET='$(TRIPLET)' STRIP='$(or $(STRIP),strip)' STATIC_FILES='$(STATIC_FILES)' \
 		$(srcdir)/packaging/pack '$(PACKAGE_VERSION)$(DEB_REVISION)' $(FORMATS)
 
-# Builds and packs everything in a clean root of Debian 12. With ARCHITECTURE=arm64, it cross-compiles.
+# Builds and packs everything in a clean root of Debian 12. With ARCHITECTURE=arm64, it cross-compiles with
+# CROSS_CC.
 release: dist
-	$(srcdir)/packaging/release $(distdir).tar.xz '$(DEB_REVISION)' '$(ARCHITECTURE)'
+	CC='$(CC)' $(srcdir)/packaging/release $(distdir).tar.xz '$(DEB_REVISION)' '$(ARCHITECTURE)'

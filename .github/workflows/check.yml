@@ -57,10 +57,11 @@ jobs:
         tests/package/test_demo.py:an_ordinary_user_sees_everything_and_can_join_in
         tests/package/test_demo.py:a_container_is_told_what_it_lacks_and_sees_the_keys
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates git
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the tests of upgrades build former releases
+      - uses: ./.github/toolchain
       - run: ./bootstrap packages $TIER >/tmp/packages
       - run: DEBIAN_FRONTEND=noninteractive xargs -a /tmp/packages apt-get install -y --no-install-recommends
       - if: env.TIER == 'long'
@@ -72,15 +73,11 @@ jobs:
         uses: actions/setup-node@v6
         with:
           node-version: 26 # Debian's is too old for the npm packages
-      - if: env.TIER == 'long'
-        uses: mamba-org/setup-micromamba@v3 # for the programs of Kubernetes
-        with:
-          init-shell: none
-          micromamba-binary-path: /usr/local/bin/micromamba
       # Each run of the long tier gives the simulators seeds that no earlier run has used. Other tiers have fixed seeds.
       - if: env.TIER == 'long'
         run: echo "SIM_SEED_OFFSET=${GITHUB_RUN_NUMBER}000000" | tee -a "$GITHUB_ENV" "$GITHUB_STEP_SUMMARY"
       - run: ./bootstrap
+      - run: '"$PYTHON" -m pip install --target build/tools -r tests/lint/requirements.txt'
       # While CI is set, any other skipped case fails the run. Some long tests need more than this machine has.
       - run: make -C build -j"$(nproc)" ${{ matrix.target }} ${TIER:+CI=}
       - if: failure()

@@ -20,10 +20,15 @@ jobs:
       matrix:
         architecture: [amd64, arm64] # arm64 is cross-compiled
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates git
       - uses: actions/checkout@v7
       - name: Check that the tag matches the version
         run: grep -F "AC_INIT([etcfs], [${GITHUB_REF_NAME#v}]" configure.ac
+      - uses: ./.github/toolchain
+      - if: matrix.architecture == 'arm64'
+        run: |
+          micromamba create --yes --prefix /opt/cross --channel conda-forge gcc_impl_linux-aarch64
+          echo CROSS_CC=/opt/cross/bin/aarch64-conda-linux-gnu-gcc >>"$GITHUB_ENV"
       - run: ./bootstrap release ${{ matrix.architecture }}
       - uses: actions/upload-artifact@v7
         with:

@@ -10,7 +10,7 @@ import zlib
 from pathlib import Path
 
 from guest import DISK_SECONDS, Guest
-from lib.harness import BUILDDIR, make_package, sh
+from lib.harness import BUILDDIR, build_once, make_package, need, sh
 
 HOST_ADDRESS, ADDRESS = "10.64.0.1", "10.64.0.2"
 PACKAGES = ("linux-image-arm64,busybox-static,base-files,dash,coreutils,findutils,grep,sed,mount,util-linux,attr,"
@@ -50,7 +50,10 @@ FILES = BUILDDIR / "tests/kernel" / f"arm64-{zlib.crc32((PACKAGES + INIT + PREPA
 
 
 def _package():
-    return make_package("release-arm64/*.deb", "release ARCHITECTURE=arm64")
+    need("micromamba")
+    compiler = build_once("cross/bin/aarch64-*-gcc", f"micromamba create --quiet --yes --prefix {BUILDDIR}/cross "
+                          "--override-channels --channel conda-forge gcc_impl_linux-aarch64", lock="cross")
+    return make_package("release-arm64/*.deb", f"release ARCHITECTURE=arm64 CROSS_CC={compiler}")
 
 
 def build():
