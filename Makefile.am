@@ -3,8 +3,7 @@ ACLOCAL_AMFLAGS = -I m4
 AM_MAKEFLAGS = --no-print-directory
 AM_CPPFLAGS = $(PROTOBUF_C_CFLAGS) -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 -I$(top_srcdir) -I$(builddir) \
 	$(HARDEN_CPPFLAGS) -DETCFS_VERSION=\"$(PACKAGE_VERSION)\"
-# gnu2x is C23 under the name that Debian 12's compilers know too.
-AM_CFLAGS = -std=gnu2x -g -pthread $(WARN_FLAGS) $(SANITIZE_FLAGS) $(HARDEN_CFLAGS)
+AM_CFLAGS = -std=gnu23 -g -pthread $(WARN_FLAGS) $(SANITIZE_FLAGS) $(HARDEN_CFLAGS)
 AM_LDFLAGS = -pthread $(SANITIZE_FLAGS) $(HARDEN_LDFLAGS)
 
 noinst_LIBRARIES =
@@ -14,7 +13,8 @@ check_PROGRAMS =
 check_LIBRARIES =
 noinst_PROGRAMS =
 EXTRA_PROGRAMS =
-EXTRA_DIST = .clang-format bootstrap CONTRIBUTING.md demo.sh LICENSE m4/.gitkeep NEWS.md README.md SECURITY.md
+EXTRA_DIST = .clang-format .python-version bootstrap CONTRIBUTING.md demo.sh LICENSE m4/.gitkeep NEWS.md README.md \
+	SECURITY.md
 BUILT_SOURCES =
 CLEANFILES =
 

@@ -76,7 +76,8 @@ def _create(node):
 
 
 def _save_a_month(node, month, saves):
-    writers = [multiprocessing.Process(target=_write, args=(node, month, -(-saves // MONTHS // WRITERS), writer))
+    fork = multiprocessing.get_context("fork")
+    writers = [fork.Process(target=_write, args=(node, month, -(-saves // MONTHS // WRITERS), writer))
                for writer in range(WRITERS)]
     for writer in writers:
         writer.start()

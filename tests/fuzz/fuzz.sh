@@ -9,7 +9,7 @@ jobs=$(nproc)
 
 mkdir -p fuzz/findings
 if [ ! -f fuzz/Makefile ]; then
-	(cd fuzz && "$source_dir/configure" --quiet CC=clang \
+	(cd fuzz && "$source_dir/configure" --quiet CC=clang-22 \
 		CFLAGS='-O1 -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=undefined')
 fi
 make -C fuzz -j"$jobs" WARN_FLAGS= FUZZ_MAIN= FUZZ_ENGINE='-fsanitize=fuzzer,address,undefined' \

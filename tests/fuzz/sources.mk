@@ -94,7 +94,7 @@ tests_fuzz_test_amend_SOURCES = tests/fuzz/test_amend.c $(API_FIXTURE)
 tests_fuzz_test_amend_LDADD = $(API_TEST_LIBS)
 tests_fuzz_test_amend_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=rpc_call_new
 
-# Runs each target for FUZZ_SECONDS, with clang's libFuzzer and sanitizers (Debian: clang, libclang-rt-dev). Findings
+# Runs each target for FUZZ_SECONDS, with clang's libFuzzer and sanitizers (clang-22, libclang-rt-22-dev). Findings
 # are in fuzz/findings, and the corpus is in fuzz/corpus.
 FUZZ_SECONDS = 600
 .PHONY: fuzz

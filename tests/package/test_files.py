@@ -17,7 +17,7 @@ TOP = Path(__file__).resolve().parents[2]
 NOT_RELEASED = {".ci/on-other-host", ".ci/run", ".github/workflows/check.yml", ".github/workflows/release.yml",
                 ".gitignore"}
 # Packages that every build root of Debian has, or debhelper brings.
-OF_DEBHELPER = {"autoconf", "automake", "gcc", "libc6-dev", "make"}
+OF_DEBHELPER = {"autoconf", "automake", "binutils", "libc6-dev", "make"}
 # Debian packages that the rpm requires under another name. None: it needs no entry, or it is used only on Debian.
 RPM_NAMES = {"mount": "/usr/bin/umount", "dash": None, "init-system-helpers": None}
 # The tests have a fixed PATH, in which the name of the build's compiler may lead to another one.

@@ -20,9 +20,9 @@ def export(source, build, programs):
     if not profiles:
         sys.exit("There is no coverage to report, because no test has run a program. See the errors above.")
     merged = build / "profiles/all.profdata"
-    subprocess.run(["llvm-profdata", "merge", "-o", merged, *profiles], check=True)
+    subprocess.run(["llvm-profdata-22", "merge", "-o", merged, *profiles], check=True)
     first, *others = (build / name for name in programs if (build / name).exists())
-    text = subprocess.run(["llvm-cov", "export", "--format=lcov", f"--instr-profile={merged}", first,
+    text = subprocess.run(["llvm-cov-22", "export", "--format=lcov", f"--instr-profile={merged}", first,
                            *(f"--object={program}" for program in others)],
                           check=True, text=True, stdout=subprocess.PIPE).stdout
     records = {}

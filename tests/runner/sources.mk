@@ -4,7 +4,7 @@ EXTRA_DIST += tests/runner/host.py tests/runner/test_changes.py tests/runner/tes
 EXTRA_DIST += tests/runner/shards.txt tests/runner/test_shards.py
 QUICK_TESTS += tests/runner/test_changes.py tests/runner/test_run.py tests/runner/test_shards.py
 RUNNER_TESTS = tests/runner/test_host.py tests/runner/test_install.py tests/runner/test_without_root.py
-EXTRA_DIST += $(RUNNER_TESTS) tests/runner/install.sh tests/runner/no_services.sh
+EXTRA_DIST += $(RUNNER_TESTS) tests/runner/find_python.sh tests/runner/install.sh tests/runner/no_services.sh
 EXHAUSTIVE_TESTS += $(RUNNER_TESTS)
 CLEANFILES += durations.tsv
 
@@ -88,7 +88,7 @@ NESTED_CONFIGURE = $(if $(filter /%,$(srcdir)),,../)$(srcdir)/configure --quiet
 # With sanitizers, gcc gives false warnings. -Og and -g1 save compile time; the reports still have line numbers.
 sanitize-build:
 	$(MKDIR_P) sanitize
-	test -f sanitize/Makefile || (cd sanitize && $(NESTED_CONFIGURE) CC='$(CC)' CFLAGS='-Og -g1' \
+	test -f sanitize/Makefile || (cd sanitize && $(NESTED_CONFIGURE) CC='$(CC)' PYTHON='$(PYTHON)' CFLAGS='-Og -g1' \
 		--enable-sanitize=address,undefined --disable-werror)
 
 CHECK_SANITIZED = ETCFS_TEST_SLOW=$${ETCFS_TEST_SLOW:-4} $(MAKE) -C sanitize $(AM_MAKEFLAGS) check TESTS_PER_CORE=2
@@ -111,11 +111,11 @@ COVERAGE_TESTS = $(filter-out $(LINT_TESTS),$(TESTS) $(if $(filter file,$(origin
 EXTRA_DIST += tests/runner/coverage_report.py
 .PHONY: coverage
 coverage:
-	@for tool in clang llvm-cov genhtml setfacl; do command -v $$tool >/dev/null || \
-		{ echo "$$tool is missing: apt install clang libclang-rt-dev llvm lcov acl" >&2; exit 1; }; done
+	@for tool in clang-22 llvm-cov-22 genhtml setfacl; do command -v $$tool >/dev/null || \
+		{ echo "$$tool is missing: apt install clang-22 libclang-rt-22-dev llvm-22 lcov acl" >&2; exit 1; }; done
 	$(MKDIR_P) coverage/profiles
 	test -f coverage/Makefile || (cd coverage && \
-		$(NESTED_CONFIGURE) CC=clang CFLAGS='$(COVERAGE_CFLAGS)' --disable-werror)
+		$(NESTED_CONFIGURE) CC=clang-22 PYTHON='$(PYTHON)' CFLAGS='$(COVERAGE_CFLAGS)' --disable-werror)
 	rm -f coverage/profiles/* && chmod 777 coverage/profiles && setfacl -d -m o::rw coverage/profiles
 	-@ETCFS_TEST_SLOW=$${ETCFS_TEST_SLOW:-4} $(MAKE) -C coverage $(AM_MAKEFLAGS) check TESTS='$(COVERAGE_TESTS)' \
 		TESTS_PER_CORE=2

@@ -81,7 +81,7 @@ def _listen(pipe, folder):
 class Listener:
     def __init__(self, folder):
         self.pipe, theirs = multiprocessing.Pipe()
-        self.process = multiprocessing.Process(target=_listen, args=(theirs, folder), daemon=True)
+        self.process = multiprocessing.get_context("fork").Process(target=_listen, args=(theirs, folder), daemon=True)
         self.process.start()
 
     def look(self, order):
