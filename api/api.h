@@ -77,16 +77,16 @@ struct api_options {
  * ERR_ADDRESS_INVALID, ERR_PERMISSION, ERR_LIMIT, ERR_INVALID (certificate, key of the tokens); logged with the remedy.
  * The options are borrowed for the call, except those that must outlive the api: origins, hosts, warnings, version,
  * tls, spool, tokens_path, followers_path and rosters_path. */
-enum err api_open(const struct api_options *options, struct replica *replica, struct api **ret_api) MUST_USE;
+enum err api_open(const struct api_options *options, struct replica *replica, struct api **ret_api);
 /* Reads the copies of the published revocation lists. Freed with tls_published_free(). */
 struct tls_published *api_load_published(const char *const *directories);
 /* For the status: this daemon does not continue the mount of an earlier one. Call it before api_start(). */
 void api_note_new_mount(struct api *api);
 /* Listens on one more address, between api_start() and api_stop(). Waits for the event loop. Fails like api_open(), and
  * may then be called again. */
-enum err api_listen_late(struct api *api, const struct api_address *address) MUST_USE;
+enum err api_listen_late(struct api *api, const struct api_address *address);
 /* Serves on its own thread. */
-enum err api_start(struct api *api) MUST_USE;
+enum err api_start(struct api *api);
 /* Accepts no new client, and answers the calls that have begun, for one second at most. Call it while the replica still
  * runs. `followed`: another daemon replaces this one at once, so the files of Unix sockets stay, and clients that
  * cannot connect wait for the new daemon. */

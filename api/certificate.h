@@ -18,7 +18,7 @@ struct certificate_ports {
 
 /* options->tls must outlive the certificate. Logged: ERR_INVALID, ERR_LIMIT. */
 enum err certificate_open(struct service *service, const struct certificate_ports *ports,
-                          const struct api_options *options, struct certificate **ret_certificate) MUST_USE;
+                          const struct api_options *options, struct certificate **ret_certificate);
 /* The present one, for connections that begin now. On the api role. */
 const struct tls_context *certificate_context(const struct certificate *certificate);
 /* Ends the looks. Call it after the loop has ended, and certificate_free() after reactor_free(). */
@@ -27,4 +27,4 @@ void certificate_free(struct certificate *certificate); /* may be NULL */
 /* For replica_add_status(). ON_ANY_THREAD */
 void certificate_add_status(void *certificate, struct arena *arena, struct replica_status *status);
 /* For replica_add_metrics(). ON_ANY_THREAD */
-enum err certificate_metrics(void *certificate, struct buffer *buffer) MUST_USE;
+enum err certificate_metrics(void *certificate, struct buffer *buffer);

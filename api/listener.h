@@ -16,14 +16,13 @@ struct listener {
 
 /* Binds and listens; accepts connections once the loop runs. Logged with the remedy. ERR_ADDRESS_IN_USE,
  * ERR_ADDRESS_INVALID, ERR_PERMISSION, ERR_LIMIT. */
-enum err listener_open(struct listener *listener, struct connection_set *set,
-                       const struct api_address *address) MUST_USE;
+enum err listener_open(struct listener *listener, struct connection_set *set, const struct api_address *address);
 /* listener_open() takes the first address of a name that this machine has. This takes its other ones, as far as they
  * are free, and returns their number. */
 enum { LISTENER_OTHERS_MAX = 7 };
 size_t listener_open_others(struct listener listeners[LISTENER_OTHERS_MAX], struct connection_set *set,
                             const struct api_address *address);
-enum err listener_open_control(struct listener *listener, struct connection_set *set, const char *path) MUST_USE;
+enum err listener_open_control(struct listener *listener, struct connection_set *set, const char *path);
 void listener_close(struct listener *listener);
 /* The same, and removes the file of a Unix socket. Without that, the next daemon replaces the file. */
 void listener_remove(struct listener *listener);

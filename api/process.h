@@ -5,4 +5,4 @@
 #include "base/buffer.h"
 
 /* For replica_add_metrics(). If the kernel's figures cannot be read, nothing is written. ON_ANY_THREAD */
-enum err process_metrics(void *none, struct buffer *buffer) MUST_USE;
+enum err process_metrics(void *none, struct buffer *buffer);

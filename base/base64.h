@@ -12,4 +12,4 @@ void base64_write(struct bytes bytes, char *text);
 
 /* `data` has room for text.size / 4 * 3 + 2 bytes. Accepts both alphabets, with and without padding, and skips line
  * breaks. ERR_INVALID: the text is not base64. */
-enum err base64_read(struct bytes text, uint8_t *data, size_t *ret_size) MUST_USE;
+enum err base64_read(struct bytes text, uint8_t *data, size_t *ret_size);

@@ -19,10 +19,10 @@ void buffer_clear(struct buffer *buffer); /* keeps the memory */
 struct bytes buffer_bytes(const struct buffer *buffer);
 
 /* ERR_TOO_LARGE beyond the maximum. */
-enum err buffer_append(struct buffer *buffer, struct bytes bytes) MUST_USE;
+enum err buffer_append(struct buffer *buffer, struct bytes bytes);
 /* Makes room for `size` more bytes at the end, and adds `size` to the buffer's size. *ret_room is valid until the
  * next call. */
-enum err buffer_extend(struct buffer *buffer, size_t size, uint8_t **ret_room) MUST_USE;
+enum err buffer_extend(struct buffer *buffer, size_t size, uint8_t **ret_room);
 /* Drops the first `count` bytes. */
 void buffer_consume(struct buffer *buffer, size_t count);
 

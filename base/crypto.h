@@ -14,7 +14,7 @@
 	"fips and the base provider"
 
 /* Always returns ERR_INVALID, as problem_set() does. */
-enum err crypto_problem(struct problem *problem, const char *algorithm) MUST_USE;
+enum err crypto_problem(struct problem *problem, const char *algorithm);
 /* For an algorithm that every usable configuration has, or that has worked before in this process. If the call has
  * failed, logs why, and exits with status 1. */
 void crypto_require(bool has_worked, const char *algorithm);

@@ -27,5 +27,4 @@ enum { HISTOGRAM_LABELS_MAX = 3 };
 void histogram_sample(struct metric_writer *writer, const struct metric_label *labels,
                       const struct histogram *histogram, enum histogram_from from);
 /* Writes a whole metric without labels, from 1 ms. ERR_TOO_LARGE. */
-enum err histogram_write(const struct histogram *histogram, const char *name, const char *help,
-                         struct buffer *buffer) MUST_USE;
+enum err histogram_write(const struct histogram *histogram, const char *name, const char *help, struct buffer *buffer);

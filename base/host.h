@@ -17,4 +17,4 @@ struct host {
 bool host_is_bad_address(const char *name);
 
 /* The strings are in the arena. ERR_INVALID: this is no host, or has more than that, such as a path or "*.example". */
-enum err host_parse(const char *text, struct arena *arena, struct host *ret_host) MUST_USE;
+enum err host_parse(const char *text, struct arena *arena, struct host *ret_host);

@@ -30,15 +30,15 @@ void labeler_fini(struct labeler *labeler);
 bool label_is_enabled(void);
 
 /* Labels the draft for `path`. */
-bool label_draft(struct labeler *labeler, const char *draft, const char *path) MUST_USE;
+[[nodiscard]] bool label_draft(struct labeler *labeler, const char *draft, const char *path);
 /* The same if a mount hides the file that is replaced, which `old` still leads to. */
-bool label_draft_over(struct labeler *labeler, const char *draft, const char *path, const char *old) MUST_USE;
+[[nodiscard]] bool label_draft_over(struct labeler *labeler, const char *draft, const char *path, const char *old);
 /* As mkdirat(2), but the directory has its label when it appears. */
-bool label_make_directory(struct labeler *labeler, int above, const char *name, mode_t mode) MUST_USE;
+[[nodiscard]] bool label_make_directory(struct labeler *labeler, int above, const char *name, mode_t mode);
 /* As rename(2), with rule 1 only. It is for etcfs's own files, which no policy mentions. */
-bool label_rename(const char *draft, const char *path) MUST_USE;
+[[nodiscard]] bool label_rename(const char *draft, const char *path);
 /* The same for two names in an open directory. */
-bool label_rename_at(int directory, const char *draft, const char *name) MUST_USE;
+[[nodiscard]] bool label_rename_at(int directory, const char *draft, const char *name);
 
 /* Gives this label to a tree, and to all files that this thread creates from now on. */
-bool label_tree(const char *path, const char *label) MUST_USE;
+[[nodiscard]] bool label_tree(const char *path, const char *label);

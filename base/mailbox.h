@@ -24,7 +24,7 @@ void mailbox_free(struct mailbox *mailbox);
 
 /* Takes the letter on success. ERR_BUSY if the mailbox is full, ERR_STOPPED after mailbox_stop(). Blocks at most for
  * a leaf mutex. ON_ANY_THREAD. */
-enum err mailbox_post(struct mailbox *mailbox, struct mailbox_letter *letter) MUST_USE;
+enum err mailbox_post(struct mailbox *mailbox, struct mailbox_letter *letter);
 /* As mailbox_post(), but ignores the maximum and mailbox_stop(). For letters with a number that is limited elsewhere
  * (completions). */
 void mailbox_post_always(struct mailbox *mailbox, struct mailbox_letter *letter);

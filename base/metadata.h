@@ -49,9 +49,9 @@ typedef bool metadata_goes_on(void *argument, struct metadata_failure failure);
 
 /* `name` is in the open directory, or "." for that itself. With "", `directory` is the file itself, which nobody can
  * exchange for another one. False: goes_on() has said no, and errno is as it left it. */
-bool metadata_set(int directory, const char *name, const struct metadata *metadata, metadata_goes_on *goes_on,
-                  void *argument) MUST_USE;
+[[nodiscard]] bool metadata_set(int directory, const char *name, const struct metadata *metadata,
+                                metadata_goes_on *goes_on, void *argument);
 /* Only the last step. False: see errno. */
-bool metadata_set_times(int directory, const char *name, int64_t accessed_ns, int64_t modified_ns) MUST_USE;
+[[nodiscard]] bool metadata_set_times(int directory, const char *name, int64_t accessed_ns, int64_t modified_ns);
 /* A path for lsetxattr() and its kin. They have no form for a name in an open directory before Linux 6.13. */
 const char *metadata_path(int directory, const char *name, struct arena *arena);

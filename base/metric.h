@@ -12,7 +12,7 @@ struct metric {
 };
 
 /* Appends the metrics. ERR_TOO_LARGE. */
-enum err metrics_write(const struct metric *metrics, size_t count, struct buffer *buffer) MUST_USE;
+enum err metrics_write(const struct metric *metrics, size_t count, struct buffer *buffer);
 
 /* ---- metrics with labels ---- */
 
@@ -53,4 +53,4 @@ struct metrics_sources {
 	size_t count;
 };
 void metrics_sources_add(struct metrics_sources *sources, const struct metrics_source *source);
-enum err metrics_sources_write(const struct metrics_sources *sources, struct buffer *buffer) MUST_USE;
+enum err metrics_sources_write(const struct metrics_sources *sources, struct buffer *buffer);

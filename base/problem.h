@@ -9,10 +9,10 @@ struct problem {
 };
 
 /* Always returns ERR_INVALID, so that a check can end with `return problem_set(...)`. */
-enum err problem_set(struct problem *problem, const char *format, ...) __attribute__((format(printf, 2, 3))) MUST_USE;
+enum err problem_set(struct problem *problem, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* The same for any condition: returns `err`. */
 enum err problem_of(enum err err, struct problem *problem, const char *format, ...)
-    __attribute__((format(printf, 3, 4))) MUST_USE;
+    __attribute__((format(printf, 3, 4)));
 
 /* For a row of checks: returns the error of the first one that fails. */
 #define TRY(call)                                                                                                      \

@@ -24,10 +24,10 @@ const char *setting_clean(struct bytes text, struct arena *arena);
 
 /* Reads `value  # comment`, `"value"  # comment` or `'value'`, and cleans the value. A '#' begins a comment at the
  * beginning and after white space. ERR_INVALID: a quote is not closed, or is followed by more than a comment. */
-enum err setting_read(struct bytes written, struct arena *arena, const char **ret_text) MUST_USE;
+enum err setting_read(struct bytes written, struct arena *arena, const char **ret_text);
 
 /* "true", "yes", "on", "1", their opposites, and what Go and systemd take besides, in any case. ERR_INVALID. */
-enum err setting_bool(const char *text, bool *ret_value) MUST_USE;
+enum err setting_bool(const char *text, bool *ret_value);
 
 /* The parts between commas, without spaces around them, and without empty ones. */
 struct setting_list {
@@ -38,7 +38,7 @@ struct setting_list setting_list(const char *text, struct arena *arena);
 
 /* Returns the content of a text file in UTF-8. It may be in UTF-16 if it begins with a byte-order mark, as some editors
  * save it. ERR_INVALID: the UTF-16 is damaged. */
-enum err setting_decode(struct bytes content, struct arena *arena, struct bytes *ret_text) MUST_USE;
+enum err setting_decode(struct bytes content, struct arena *arena, struct bytes *ret_text);
 
 /* A line of a file with settings: `name = value` or `name: value`. It ends with LF, CRLF or CR. */
 struct setting_line {

@@ -23,12 +23,12 @@ struct tcp_owner {
 };
 
 /* Opens the socket for the questions. ERR_UNSUPPORTED: the kernel or a sandbox refuses it. */
-enum err tcp_owner_open(int *ret_questions) MUST_USE;
+enum err tcp_owner_open(int *ret_questions);
 /* Whether the kernel answers, shown by this TCP listener of ours. */
 bool tcp_owner_is_told(int questions, int listener);
 /* Call it at once after accept(2), before anything is read. ERR_NOT_FOUND: the client is on another machine, or has
  * disconnected, or the answer is not certain. Does not block. */
-enum err tcp_owner_find(int questions, int fd, struct tcp_owner *ret_owner) MUST_USE;
+enum err tcp_owner_find(int questions, int fd, struct tcp_owner *ret_owner);
 
 /* Who is at the other end of a connection that has no other proof of identity. */
 enum tcp_party {

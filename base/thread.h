@@ -13,6 +13,6 @@ struct thread {
 };
 
 /* Logs a failure, with the name. */
-enum err thread_start(struct thread *thread, const char *name, void *(*run)(void *argument), void *argument) MUST_USE;
+enum err thread_start(struct thread *thread, const char *name, void *(*run)(void *argument), void *argument);
 /* Does nothing if the thread does not run. */
 void thread_join(struct thread *thread);

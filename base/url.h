@@ -16,7 +16,7 @@ struct url {
 
 /* `origin` is the name of the option in the error message. The strings are in the arena. ERR_INVALID. */
 enum err url_parse(const char *text, const char *origin, struct arena *arena, struct url *ret_url,
-                   struct problem *ret_problem) MUST_USE;
+                   struct problem *ret_problem);
 
 /* Gives the same text for equivalent URLs, with the given scheme: url_format(&url, "tcp", arena). */
 const char *url_format(const struct url *url, const char *scheme, struct arena *arena);

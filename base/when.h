@@ -18,7 +18,7 @@ struct when {
 /* A revision: "4711". A time: "2026-12-01", "2026-12-01T13:00", "2026-12-01T13:00:05.25", with a space instead of
  * the "T" if you like, and with "Z" or an offset such as "+01:00". Without either the time is UTC, as in all output.
  * An age: "-10m", "-1h30m" before now_ns. ERR_INVALID. */
-enum err when_parse(const char *text, int64_t now_ns, struct when *ret_when) MUST_USE;
+enum err when_parse(const char *text, int64_t now_ns, struct when *ret_when);
 
 /* Whether a time lies in the future, and so is no point in the history. The leader's clock may be a little ahead of
  * this machine's, so a time up to `commit_ns`, that of the newest commit, is accepted too. Pass 0 if it is unknown. */

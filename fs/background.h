@@ -10,6 +10,6 @@
 struct background;
 
 struct background *background_new(struct fs *fs);
-enum err background_start(struct background *background) MUST_USE;
+enum err background_start(struct background *background);
 void background_stop(struct background *background);
 void background_free(struct background *background);

@@ -13,7 +13,7 @@
 
 /* Call it after owners_new(), and before replica_start(). Freed with lockouts_free(), after replica_stop(). */
 struct lockouts *lockouts_new(const struct config *config, struct replica *replica);
-enum err lockouts_start(struct lockouts *lockouts) MUST_USE;
+enum err lockouts_start(struct lockouts *lockouts);
 /* Both accept NULL. */
 void lockouts_stop(struct lockouts *lockouts);
 void lockouts_free(struct lockouts *lockouts);

@@ -22,14 +22,14 @@ struct node_patience {
 };
 
 /* Whether the data directory is new, or belongs to this member of this cluster. Changes nothing; logged. */
-enum err node_check_identity(const struct config *config) MUST_USE;
+enum err node_check_identity(const struct config *config);
 /* The part that failed has logged the error. ERR_CANCELED: node_patience ended the start. Takes the takeover; after
  * a failure, the caller keeps what is left of it. Free *ret_node with node_free(); the config is lent until then. */
 enum err node_open(const struct config *config, const struct node_patience *patience, struct fs_takeover *takeover,
-                   struct node **ret_node) MUST_USE;
+                   struct node **ret_node);
 /* For --sign-off, instead of node_open(). Logged. ERR_TIMEOUT: no upstream has responded. */
-enum err node_sign_off(const struct config *config) MUST_USE;
-enum err node_start(struct node *node) MUST_USE;
+enum err node_sign_off(const struct config *config);
+enum err node_start(struct node *node);
 /* Whether this node's reads and writes work, or its read mode lets it serve without a quorum. Stays true from
  * then on. Asks the cluster if it does not know. Call it also afterwards: it keeps --root-key protected. If the local
  * copy is at the mount point, the mount replaces it now. */
@@ -58,7 +58,7 @@ bool node_is_unmounted(struct node *node);
 /* See fs_has_lost_mount(). A mount on /etc is never handed over, so it is not lost either. */
 bool node_has_lost_mount(struct node *node);
 /* Call it before node_leave(). See fs_prepare_pause(); the node serves meanwhile. */
-bool node_prepare_leave(struct node *node, uint64_t until_ns) MUST_USE;
+[[nodiscard]] bool node_prepare_leave(struct node *node, uint64_t until_ns);
 /* As node_free(), but leaves the mount to a daemon that follows at once. FS_TAKEOVER_NONE if there is no mount, or
  * if it cannot stay. */
 struct fs_takeover node_leave(struct node *node);

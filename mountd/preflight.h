@@ -14,4 +14,4 @@
 
 /* `daemon` runs with this data directory, and will release its ports and its mount; 0: none. Includes
  * config_check_machine(). ERR_INVALID or ERR_NOT_FOUND, with the problem. */
-enum err preflight_check(const struct config *config, pid_t daemon, struct problem *ret_problem) MUST_USE;
+enum err preflight_check(const struct config *config, pid_t daemon, struct problem *ret_problem);

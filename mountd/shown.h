@@ -18,7 +18,7 @@
 
 /* --show-copy: shows it, unless a daemon serves the mount, or the next one will continue it. Does nothing without
  * a copy directory and --mount. ERR_NOT_FOUND: there is no copy yet; ERR_MOUNT and others; logged. */
-enum err shown_put(const struct config *config) MUST_USE;
+enum err shown_put(const struct config *config);
 
 /* These need --mount, and the last two a copy directory. Do not call the first two while a mount waits for its next
  * daemon. */

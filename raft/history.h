@@ -24,7 +24,7 @@ struct raft_history {
 };
 
 /* ERR_CORRUPT: the payload is not a configuration. */
-enum err raft_history_init(struct raft_history *history, uint64_t index, struct bytes payload) MUST_USE;
+enum err raft_history_init(struct raft_history *history, uint64_t index, struct bytes payload);
 void raft_history_fini(struct raft_history *history);
 
 /* The latest configuration, committed or not. */
@@ -33,8 +33,8 @@ const struct raft_history_item *raft_history_now(const struct raft_history *hist
 const struct raft_history_item *raft_history_at(const struct raft_history *history, uint64_t index);
 
 /* `index` must be above all others. ERR_CORRUPT leaves the history unchanged. */
-enum err raft_history_append(struct raft_history *history, uint64_t index, struct bytes payload) MUST_USE;
+enum err raft_history_append(struct raft_history *history, uint64_t index, struct bytes payload);
 void raft_history_truncate(struct raft_history *history, uint64_t from);
 /* Removes all configurations before the latest one at or below index. */
 void raft_history_trim(struct raft_history *history, uint64_t index);
-enum err raft_history_reset(struct raft_history *history, uint64_t index, struct bytes payload) MUST_USE;
+enum err raft_history_reset(struct raft_history *history, uint64_t index, struct bytes payload);

@@ -67,7 +67,7 @@ void raft_config_copy(struct raft_config *config, const struct raft_config *from
 bool raft_config_is_joint(const struct raft_config *config);
 const struct raft_member *raft_config_find(const struct raft_config *config, uint64_t id); /* or NULL */
 /* Adds or changes one member, and keeps the order. ERR_LIMIT at LIMIT_MEMBERS, ERR_INVALID for id 0. */
-enum err raft_config_set(struct raft_config *config, struct raft_member member) MUST_USE;
+enum err raft_config_set(struct raft_config *config, struct raft_member member);
 
 struct buffer;
 enum raft_change_op { RAFT_CHANGE_VOTER = 1, RAFT_CHANGE_LEARNER, RAFT_CHANGE_REMOVE };
@@ -77,18 +77,18 @@ struct raft_change {
 };
 /* Applies the changes. *config is untouched on failure. ERR_BUSY: it is joint. ERR_INVALID: no voter would be left,
  * or more than one voter differs. ERR_LIMIT. */
-enum err raft_config_change(struct raft_config *config, const struct raft_change *changes, size_t count) MUST_USE;
+enum err raft_config_change(struct raft_config *config, const struct raft_change *changes, size_t count);
 /* Thesis §4.3. ERR_BUSY: it is already joint. ERR_INVALID: no voter before or after. ERR_LIMIT. The caller sets
  * auto_leave. */
-enum err raft_config_enter_joint(struct raft_config *config, const struct raft_change *changes, size_t count) MUST_USE;
+enum err raft_config_enter_joint(struct raft_config *config, const struct raft_change *changes, size_t count);
 /* ERR_INVALID: the configuration is not joint. */
-enum err raft_config_leave_joint(struct raft_config *config) MUST_USE;
+enum err raft_config_leave_joint(struct raft_config *config);
 
 /* The payload of a configuration entry begins with this encoding. The rest belongs to the driver (addresses). When
  * the core leaves a joint configuration, its entry has no such rest. */
 void raft_config_encode(const struct raft_config *config, struct buffer *buffer);
 /* *ret_rest is the driver's part. ERR_CORRUPT: the payload is not a configuration. ret_config must be initialized. */
-enum err raft_config_decode(struct bytes payload, struct raft_config *ret_config, struct bytes *ret_rest) MUST_USE;
+enum err raft_config_decode(struct bytes payload, struct raft_config *ret_config, struct bytes *ret_rest);
 
 /* ---- entries ---- */
 
@@ -311,7 +311,7 @@ struct raft_start {
 struct raft;
 
 /* ERR_CORRUPT: a configuration in `start` cannot be decoded. Free *ret_raft with raft_free(). */
-enum err raft_new(const struct raft_options *options, const struct raft_start *start, struct raft **ret_raft) MUST_USE;
+enum err raft_new(const struct raft_options *options, const struct raft_start *start, struct raft **ret_raft);
 void raft_free(struct raft *raft);
 
 /* Never fails. Wrong messages from a peer are at most ignored and traced. *ret_update is lent until the next step.

@@ -23,10 +23,10 @@
 
 /* Fills lock, identity, log and store of a replica whose options are set. After a failure, recovery_close() closes what
  * was opened. */
-enum err recovery_open(struct replica *replica, struct raftlog_state *ret_state) MUST_USE;
+enum err recovery_open(struct replica *replica, struct raftlog_state *ret_state);
 void recovery_close(struct replica *replica);
 
 /* Applies the entries that are known to be committed. *ret_start is for raft_new(); everything in it is in the
  * arena. */
 enum err recovery_start(struct replica *replica, const struct raftlog_state *state, struct arena *arena,
-                        struct raft_start *ret_start) MUST_USE;
+                        struct raft_start *ret_start);

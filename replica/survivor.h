@@ -26,4 +26,4 @@
 #include "base/err.h"
 
 /* Steps 4 and 5 if they are due. Removes what an interrupted attempt has left. The directory is locked. */
-enum err survivor_finish(const char *data_directory) MUST_USE;
+enum err survivor_finish(const char *data_directory);

@@ -94,18 +94,18 @@ struct kv_users {
 	struct bytes secret;
 };
 /* The arena may be NULL, if the secret is not wanted. Then it reads nothing, and cannot fail. */
-enum err kv_users(struct kv_view *view, struct arena *arena, struct kv_users *ret_users) MUST_USE;
+enum err kv_users(struct kv_view *view, struct arena *arena, struct kv_users *ret_users);
 
 /* ERR_USER_NOT_FOUND, ERR_ROLE_NOT_FOUND. The role "root" has one grant, of all keys, once it was made. */
-enum err kv_user(struct kv_view *view, struct bytes name, struct arena *arena, struct kv_user *ret_user) MUST_USE;
-enum err kv_role(struct kv_view *view, struct bytes name, struct arena *arena, struct kv_role *ret_role) MUST_USE;
+enum err kv_user(struct kv_view *view, struct bytes name, struct arena *arena, struct kv_user *ret_user);
+enum err kv_role(struct kv_view *view, struct bytes name, struct arena *arena, struct kv_role *ret_role);
 
 struct kv_name_list {
 	struct bytes *names; /* in order */
 	size_t count;
 };
-enum err kv_user_names(struct kv_view *view, struct arena *arena, struct kv_name_list *ret_list) MUST_USE;
-enum err kv_role_names(struct kv_view *view, struct arena *arena, struct kv_name_list *ret_list) MUST_USE;
+enum err kv_user_names(struct kv_view *view, struct arena *arena, struct kv_name_list *ret_list);
+enum err kv_role_names(struct kv_view *view, struct arena *arena, struct kv_name_list *ret_list);
 
 /* ---- judging ---- */
 
@@ -114,10 +114,10 @@ bool kv_obeys_roles(struct kv_view *view, const struct caller *caller);
 
 /* For a caller whose roles count; others may. The roles of the user must cover the whole range together, whatever keys
  * it has. ERR_NO_USER: the caller has no name. ERR_PERMISSION. */
-enum err kv_may_use(struct kv_view *view, const struct caller *caller, const struct kv_grant *wanted) MUST_USE;
+enum err kv_may_use(struct kv_view *view, const struct caller *caller, const struct kv_grant *wanted);
 /* The same for all keys of these leases. */
 struct kv_lease_list;
 enum err kv_may_use_leases(struct kv_view *view, const struct caller *caller, const struct kv_lease_list *leases,
-                           enum kv_right right) MUST_USE;
+                           enum kv_right right);
 /* Has the user the role root? ERR_NO_USER, ERR_USER_NOT_FOUND, ERR_PERMISSION. */
-enum err kv_may_administer(struct kv_view *view, const struct caller *caller) MUST_USE;
+enum err kv_may_administer(struct kv_view *view, const struct caller *caller);

@@ -18,6 +18,6 @@ void hashing_free(struct hashing *hashing);
 
 /* As aside_begin(). `client`: any pointer that tells clients apart; valid until hashing_done(). ERR_BUSY: this client
  * has its share. */
-enum err hashing_begin(struct hashing *hashing, const void *client, struct aside_work *work) MUST_USE;
+enum err hashing_begin(struct hashing *hashing, const void *client, struct aside_work *work);
 /* Call it for each work that has begun, when it is done. */
 void hashing_done(struct hashing *hashing, const void *client);

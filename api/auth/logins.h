@@ -48,11 +48,11 @@ void logins_load(struct logins *logins, const char *path);
 /* Makes a token for a user of the view, who has logged in. Users are enabled. ERR_UNSUPPORTED: the key only verifies.
  * ERR_INVALID: see token_write_jwt(). ON_ANY_THREAD */
 enum err logins_make(const struct logins *logins, struct kv_view *view, const struct kv_user *user, struct arena *arena,
-                     char **ret_text) MUST_USE;
+                     char **ret_text);
 
 /* Finds the user of a token, and counts the use. Returns a reference. ERR_BAD_TOKEN. ERR_FUTURE: it comes from a newer
  * state of the users than the view's, so the view cannot tell. Users are enabled. */
-enum err logins_find(struct logins *logins, struct kv_view *view, struct bytes text, struct login **ret_login) MUST_USE;
+enum err logins_find(struct logins *logins, struct kv_view *view, struct bytes text, struct login **ret_login);
 /* Does the token come from a newer state than the view's, where users are not enabled? */
 bool logins_are_ahead(const struct logins *logins, struct kv_view *view, struct bytes text);
 /* Does its user still exist? */

@@ -36,13 +36,13 @@ struct token_maker {
 char *token_write(const struct token *token, struct bytes secret, uint64_t generation, const struct token_maker *maker,
                   struct arena *arena);
 /* ERR_BAD_TOKEN: it has another form. The client may have made it up: see token_is_genuine(). */
-enum err token_read(struct bytes text, struct arena *arena, struct token *ret_token) MUST_USE;
+enum err token_read(struct bytes text, struct arena *arena, struct token *ret_token);
 /* `key`: the public key of token->member. A JSON Web Token needs none, because it was checked when it was read. */
 bool token_is_genuine(const struct token *token, struct bytes secret, uint64_t generation, struct bytes key);
 
 /* ERR_INVALID: the user's name is not UTF-8, or the key does not sign. */
 enum err token_write_jwt(const struct token *token, struct bytes secret, uint64_t generation,
-                         const struct sign_key *key, struct arena *arena, char **ret_text) MUST_USE;
+                         const struct sign_key *key, struct arena *arena, char **ret_text);
 /* ERR_BAD_TOKEN: it has another form, or another signature, or must not be used yet. */
 enum err token_read_jwt(struct bytes text, const struct sign_key *key, int64_t now_s, struct arena *arena,
-                        struct token *ret_token) MUST_USE;
+                        struct token *ret_token);

@@ -31,15 +31,15 @@ enum {
 };
 
 /* ERR_TOO_LARGE: more than CONTROL_FRAME_BYTES_MAX, or than the buffer's own maximum. */
-enum err control_put_frame(struct buffer *buffer, const ProtobufCMessage *message) MUST_USE;
+enum err control_put_frame(struct buffer *buffer, const ProtobufCMessage *message);
 /* Finds the first frame of `input`. *ret_body borrows from the input. *ret_used is the size of the whole frame, or 0 if
  * bytes of it are missing. ERR_TOO_LARGE as soon as the size is known. */
-enum err control_find_frame(struct bytes input, struct bytes *ret_body, size_t *ret_used) MUST_USE;
+enum err control_find_frame(struct bytes input, struct bytes *ret_body, size_t *ret_used);
 /* The size of the first frame without its head, of which only the head must be there; 0: not even that. */
 size_t control_frame_bytes(struct bytes input);
 /* The message and everything in it are in the arena. ERR_PROTOCOL. */
 enum err control_unpack(const ProtobufCMessageDescriptor *type, struct bytes body, struct arena *arena,
-                        ProtobufCMessage **ret_message) MUST_USE;
+                        ProtobufCMessage **ret_message);
 /* Packed into the arena. */
 struct bytes control_pack(const ProtobufCMessage *message, struct arena *arena);
 /* A copy shares nothing with the original, and none of its strings is NULL. */
@@ -57,7 +57,7 @@ enum err control_err_of_name(const char *name);
 /* Both functions accept paths that are longer than the address of a socket (108 bytes). The socket is close-on-exec and
  * blocking. ERR_NOT_FOUND: there is no socket. ERR_UNREACHABLE: no daemon listens. ERR_PERMISSION, ERR_BUSY, ERR_IO.
  * Nothing is logged. */
-enum err control_connect(const char *path, int *ret_fd) MUST_USE;
+enum err control_connect(const char *path, int *ret_fd);
 /* The users who may connect to a socket. */
 struct control_access {
 	uint32_t mode;
@@ -65,7 +65,7 @@ struct control_access {
 };
 #define CONTROL_OWN_GROUP UINT32_MAX
 /* Replaces the socket at this path: the caller knows that its daemon has ended. */
-enum err control_listen(const char *path, const struct control_access *access, int *ret_fd) MUST_USE;
+enum err control_listen(const char *path, const struct control_access *access, int *ret_fd);
 
 #define CONTROL_SYNC_NAME "sync" /* of etcfs sync serve as a follower */
 enum { CONTROL_SYNC_LATE_MS = 30000 /* a synced path that is further behind raises a warning */ };
@@ -119,7 +119,7 @@ struct control_crl_options {
 };
 struct tls_published *control_crl_load(const char *const *directories);
 struct crl *control_crl_new(struct replica *replica, const struct control_crl_options *options);
-enum err control_crl_start(struct crl *crl) MUST_USE;
+enum err control_crl_start(struct crl *crl);
 void control_crl_stop(struct crl *crl);
 void control_crl_free(struct crl *crl);
 /* For replica_add_status() and replica_hear_inquiries(). ON_ANY_THREAD */
@@ -134,4 +134,4 @@ enum control_layout { CONTROL_INDENTED, CONTROL_ONE_LINE };
 void control_print_json(FILE *file, const ProtobufCMessage *message, enum control_layout layout);
 /* Reads JSON from a daemon, as proto_json_read(). ERR_PROTOCOL. */
 enum err control_read_json(const ProtobufCMessageDescriptor *type, struct bytes text, struct arena *arena,
-                           ProtobufCMessage **ret_message) MUST_USE;
+                           ProtobufCMessage **ret_message);

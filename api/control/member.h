@@ -7,6 +7,6 @@
 
 /* ERR_NOT_FOUND, or ERR_INVALID if several members have this name. Then *ret_why lists the members, in the arena. */
 enum err member_find(const struct replica_status *status, const char *word, struct arena *arena, uint64_t *ret_id,
-                     const char **ret_why) MUST_USE;
+                     const char **ret_why);
 /* "" if there is no such member. Borrowed from the status. */
 const char *member_name(const struct replica_status *status, uint64_t id);

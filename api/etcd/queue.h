@@ -46,15 +46,15 @@ void queue_begin(struct rpc_call *call, const struct queue_options *options);
 void queue_ended(struct rpc_call *call);
 
 /* May the caller read the queue, by the roles? As gate_ask_for(). */
-enum err queue_ask(struct rpc_call *call, struct bytes prefix) MUST_USE;
+enum err queue_ask(struct rpc_call *call, struct bytes prefix);
 /* May the caller know whether there is a queue? The same, and the permissions of its directory. */
-enum err queue_ask_for_names(struct rpc_call *call, struct bytes prefix) MUST_USE;
+enum err queue_ask_for_names(struct rpc_call *call, struct bytes prefix);
 /* In the arena. */
 struct bytes queue_prefix(struct bytes name, struct arena *arena);
 /* The head of the queue at a revision; 0: of the view. Takes the view. ERR_NOT_FOUND: the queue is empty. ERR_LIMIT:
  * QUEUE_BYTES_MAX. */
 enum err queue_head(struct kv_view *view, struct bytes prefix, int64_t revision, struct arena *arena,
-                    struct kv_record *ret_record) MUST_USE;
+                    struct kv_record *ret_record);
 /* Fails the call as etcd's services Lock and Election do: they are clients of etcd themselves, and the code of an error
  * gets lost there. */
 void queue_fail(struct rpc_call *call, enum err err);

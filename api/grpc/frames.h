@@ -17,4 +17,4 @@ struct grpc_frames {
 
 /* Removes these frames from the input, from the beginning of the connection on. Returns how many bytes nghttp2 may read
  * now. The bytes after them are an incomplete frame header, and stay until there is more. */
-size_t grpc_frames_sift(struct grpc_frames *frames, struct buffer *input) MUST_USE;
+[[nodiscard]] size_t grpc_frames_sift(struct grpc_frames *frames, struct buffer *input);

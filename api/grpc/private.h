@@ -124,7 +124,7 @@ struct grpc_stream *grpc_stream_new(struct grpc *grpc, int32_t id);
 /* The stream is closed. Abandons the call if it is not finished. */
 void grpc_stream_free(struct grpc_stream *stream);
 /* Adds a header field. ERR_INVALID: the headers are too large. */
-enum err grpc_head_field(struct grpc_head *head, struct bytes name, struct bytes value) MUST_USE;
+enum err grpc_head_field(struct grpc_head *head, struct bytes name, struct bytes value);
 /* The headers are complete: begins the call, or refuses it. */
 void grpc_stream_begin(struct grpc_stream *stream);
 void grpc_stream_received(struct grpc_stream *stream, struct bytes data);
@@ -134,7 +134,7 @@ void grpc_stream_go_on(struct grpc_stream *stream);
 /* True: the request is not complete in time, or the client does not read the answer. */
 bool grpc_stream_is_slow(const struct grpc_stream *stream, uint64_t now_ns);
 /* Counts the stream, with the headers that are kept as long as it. False: there are too many. */
-bool grpc_stream_keeps(struct grpc_stream *stream, size_t head_bytes, bool is_endless) MUST_USE;
+[[nodiscard]] bool grpc_stream_keeps(struct grpc_stream *stream, size_t head_bytes, bool is_endless);
 /* The answer is complete: counts its unsent bytes in the total for all clients. */
 void grpc_stream_count(struct grpc_stream *stream);
 /* True: ahead_bytes has fallen so far that endless calls can continue. */

@@ -129,7 +129,7 @@ struct exchange *exchange_new(const struct service *service, const struct exchan
                               const struct http_head *head);
 void exchange_headed(struct exchange *exchange);
 /* Passes on a piece of the body. ERR_TOO_LARGE, ERR_BUSY: it was not accepted. */
-enum err exchange_received(struct exchange *exchange, struct bytes piece) MUST_USE;
+enum err exchange_received(struct exchange *exchange, struct bytes piece);
 void exchange_whole(struct exchange *exchange);
 void exchange_drained(struct exchange *exchange);
 void exchange_leave(struct exchange *exchange);
@@ -144,7 +144,7 @@ void exchange_answer(struct exchange *exchange);
 /* Answers with a text, for people or scripts. */
 void exchange_text(struct exchange *exchange, int status, const char *text);
 void exchange_begin(struct exchange *exchange);
-enum err exchange_send(struct exchange *exchange, struct bytes piece) MUST_USE;
+enum err exchange_send(struct exchange *exchange, struct bytes piece);
 void exchange_end(struct exchange *exchange);
 size_t exchange_backlog_bytes(const struct exchange *exchange);
 /* Keeps the exchange in memory while the handler waits for a completion. */

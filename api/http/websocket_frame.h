@@ -52,9 +52,9 @@ struct websocket_piece {
  * ERR_PROTOCOL: *ret_why says why, and nothing more can be read.
  */
 enum err websocket_read(struct websocket_reader *reader, uint8_t *data, size_t size, struct websocket_piece *ret_piece,
-                        size_t *ret_used, const char **ret_why) MUST_USE;
+                        size_t *ret_used, const char **ret_why);
 
 /* Writes a whole message, the end of one (CONTINUATION), or a control frame. ERR_TOO_LARGE: the buffer is unchanged. */
-enum err websocket_write(struct buffer *buffer, enum websocket_opcode opcode, struct bytes payload) MUST_USE;
+enum err websocket_write(struct buffer *buffer, enum websocket_opcode opcode, struct bytes payload);
 /* Writes a part of a message that continues. */
-enum err websocket_write_part(struct buffer *buffer, enum websocket_opcode opcode, struct bytes payload) MUST_USE;
+enum err websocket_write_part(struct buffer *buffer, enum websocket_opcode opcode, struct bytes payload);

@@ -27,25 +27,24 @@ enum {
 /* Reads one message from one JSON value; text after it is ignored, and an empty text gives an empty message. All in the
  * arena. ERR_INVALID: *ret_why says why. */
 enum err proto_json_read(const ProtobufCMessageDescriptor *type, struct bytes text, struct arena *arena,
-                         ProtobufCMessage **ret_message, const char **ret_why) MUST_USE;
+                         ProtobufCMessage **ret_message, const char **ret_why);
 
 /* ERR_TOO_LARGE: the buffer is full, and unchanged. */
-enum err proto_json_write(struct buffer *buffer, const ProtobufCMessage *message) MUST_USE;
+enum err proto_json_write(struct buffer *buffer, const ProtobufCMessage *message);
 /* The format that the command line prints. All scalars and lists are written, also zeros. 64-bit integers are numbers,
  * except those above INT64_MAX. Bytes that are valid UTF-8 are a string. Other bytes are in base64, with "_base64"
  * appended to the field's name, or in a list as {"base64": …}. */
-enum err proto_json_write_plain(struct buffer *buffer, const ProtobufCMessage *message) MUST_USE;
+enum err proto_json_write_plain(struct buffer *buffer, const ProtobufCMessage *message);
 /* The state of a message that is written in parts: each part may add to the repeated fields, and one part has each
  * other field. Begins as {0}. If a part fails, buffer and joint are unchanged. */
 struct proto_json_joint {
 	const ProtobufCFieldDescriptor *list; /* the last field, if it is a list that may continue */
 	bool begun;
 };
-enum err proto_json_write_part(struct buffer *buffer, struct proto_json_joint *joint,
-                               const ProtobufCMessage *part) MUST_USE;
-enum err proto_json_write_end(struct buffer *buffer, struct proto_json_joint *joint) MUST_USE;
+enum err proto_json_write_part(struct buffer *buffer, struct proto_json_joint *joint, const ProtobufCMessage *part);
+enum err proto_json_write_end(struct buffer *buffer, struct proto_json_joint *joint);
 /* Writes a quoted JSON string. Invalid UTF-8 is replaced. */
-enum err proto_json_write_string(struct buffer *buffer, const char *text) MUST_USE;
+enum err proto_json_write_string(struct buffer *buffer, const char *text);
 
 /*
  * Finds the end of each value in a text that arrives in pieces: a request that is a stream of messages. Values are

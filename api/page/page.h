@@ -22,7 +22,7 @@ enum {
 
 /* Appends the page. ERR_TOO_LARGE. */
 enum err page_write(const struct replica_status *status, const struct findings *findings, const struct hour *hour,
-                    struct buffer *buffer) MUST_USE;
+                    struct buffer *buffer);
 /* Its header lines, each with CR LF. Browsers may apply its style sheet, and neither run nor load anything. */
 const char *page_headers(struct arena *arena);
 
@@ -32,4 +32,4 @@ const char *page_headers(struct arena *arena);
 struct sampler *sampler_new(struct replica *replica, struct ticks *ticks);
 void sampler_free(struct sampler *sampler); /* may be NULL */
 /* Takes one more sample, and appends the page. ERR_TOO_LARGE. */
-enum err sampler_write_page(struct sampler *sampler, struct buffer *buffer) MUST_USE;
+enum err sampler_write_page(struct sampler *sampler, struct buffer *buffer);

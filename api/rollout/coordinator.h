@@ -11,11 +11,11 @@
 
 /* The path of the control socket is lent until coordinator_free(). */
 struct coordinator *coordinator_new(struct replica *replica, const char *socket);
-enum err coordinator_start(struct coordinator *coordinator) MUST_USE;
+enum err coordinator_start(struct coordinator *coordinator);
 /* Call it while the socket is still served. */
 void coordinator_stop(struct coordinator *coordinator);
 void coordinator_free(struct coordinator *coordinator);
 
 /* For replica_add_status() and replica_add_metrics(). ON_ANY_THREAD */
 void coordinator_add_status(void *coordinator, struct arena *arena, struct replica_status *status);
-enum err coordinator_metrics(void *coordinator, struct buffer *buffer) MUST_USE;
+enum err coordinator_metrics(void *coordinator, struct buffer *buffer);

@@ -18,10 +18,10 @@ struct edits_keys {
 	size_t count;
 };
 /* The keys of the rollout whose content, mode or owner differs between the two revisions. */
-enum err edits_find_keys(const struct edits_span *span, struct arena *arena, struct edits_keys *ret_keys) MUST_USE;
+enum err edits_find_keys(const struct edits_span *span, struct arena *arena, struct edits_keys *ret_keys);
 /* The SHA-256 of the key's content at `since`. It is empty if the key was missing, or was a directory. */
 enum err edits_digest_before(const struct edits_span *span, struct bytes key, struct arena *arena,
-                             struct bytes *ret_digest) MUST_USE;
+                             struct bytes *ret_digest);
 /* An edit for each author who has changed the key since it last had the version of `since`. */
 Etcfs__Control__FileEdits edits_of_key(const struct edits_span *span, struct bytes key, struct arena *arena);
 /* Borrows the edit, which replaces an earlier one of the same author and file. Beyond a limit, it is only counted. */

@@ -37,10 +37,10 @@ struct followers *followers_new(const char *path);
 void followers_free(struct followers *followers);
 /* For replica_add_status() and replica_add_metrics(). ON_ANY_THREAD */
 void followers_add_status(void *followers, struct arena *arena, struct replica_status *status);
-enum err followers_metrics(void *followers, struct buffer *buffer) MUST_USE;
+enum err followers_metrics(void *followers, struct buffer *buffer);
 
 /* Replaces the follower's last report. ERR_TOO_LARGE, ERR_LIMIT. */
-enum err followers_report(struct followers *followers, const Etcfs__Control__Follower *report) MUST_USE;
+enum err followers_report(struct followers *followers, const Etcfs__Control__Follower *report);
 /* Whether this follower may connect. Watchers must leave room on the control socket for their own reports, for commands
  * and for etcfs sync, which is never refused. */
 bool followers_have_room(const struct followers *followers, const char *name);
@@ -66,6 +66,6 @@ void followers_listen(struct followers *followers, const struct followers_listen
 /* The paths that this machine syncs or has inherited, without states. Lent until the next report. */
 Etcfs__Control__Follower followers_synced(struct followers *followers, struct arena *arena);
 /* The paths count as those of a stopped follower, until etcfs sync reports them or they are forgotten. */
-enum err followers_inherit(struct followers *followers, const Etcfs__Control__Roster *roster) MUST_USE;
+enum err followers_inherit(struct followers *followers, const Etcfs__Control__Roster *roster);
 /* Forgets an inherited path, by its local name. Returns the number of those found. */
 uint32_t followers_forget_former(struct followers *followers, struct bytes path);

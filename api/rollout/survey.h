@@ -25,4 +25,4 @@ struct survey {
 };
 
 /* The machines answer each question once, after they have applied the revision. */
-enum err survey_run(struct survey *survey, uint64_t question, int64_t revision) MUST_USE;
+enum err survey_run(struct survey *survey, uint64_t question, int64_t revision);

@@ -234,16 +234,16 @@ void rpc_reply(struct rpc_call *call, const ProtobufCMessage *response);
 void rpc_reply_aside(struct rpc_call *call, rpc_make *make, const void *context);
 /* The same in parts, each while rpc_has_room(). After the last part, the row finishes the call. False: it does not fit,
  * and the call is finished. */
-bool rpc_reply_part(struct rpc_call *call, const struct rpc_part *part) MUST_USE;
+[[nodiscard]] bool rpc_reply_part(struct rpc_call *call, const struct rpc_part *part);
 /* Sends a message of a stream. ERR_BUSY: nothing was sent, because too much is unsent; `drained` tells when to
  * continue. ERR_TOO_LARGE. */
-enum err rpc_send(struct rpc_call *call, const ProtobufCMessage *message) MUST_USE;
+enum err rpc_send(struct rpc_call *call, const ProtobufCMessage *message);
 /* The same however much is unsent, for output that is limited by other means. ERR_TOO_LARGE. */
-enum err rpc_send_anyway(struct rpc_call *call, const ProtobufCMessage *message) MUST_USE;
-enum err rpc_send_part(struct rpc_call *call, const struct rpc_part *part) MUST_USE;
+enum err rpc_send_anyway(struct rpc_call *call, const ProtobufCMessage *message);
+enum err rpc_send_part(struct rpc_call *call, const struct rpc_part *part);
 /* Sends the answer to a message of the client. It is never delayed, but no further message is read while too much is
  * unsent. False: it does not fit, and the stream is finished. */
-bool rpc_send_asked(struct rpc_call *call, const ProtobufCMessage *message) MUST_USE;
+[[nodiscard]] bool rpc_send_asked(struct rpc_call *call, const ProtobufCMessage *message);
 /* BIDI: accepts no message until rpc_read_on(). */
 void rpc_hold(struct rpc_call *call);
 void rpc_read_on(struct rpc_call *call);
@@ -288,7 +288,7 @@ typedef void rpc_worked(struct rpc_call *call, enum err err);
 void rpc_barrier(struct rpc_call *call, rpc_handler *then);
 void rpc_propose(struct rpc_call *call, const struct kv_command *command, rpc_proposed *then);
 /* ERR_TOO_LARGE, explained: the directories of a client's keys (store/weight.h) exceed the limit for one request. */
-enum err rpc_check_weight(struct rpc_call *call, size_t weight_bytes) MUST_USE;
+enum err rpc_check_weight(struct rpc_call *call, size_t weight_bytes);
 void rpc_change(struct rpc_call *call, const struct replica_change *change, rpc_changed *then);
 
 /* Asks the leader about a lease. `context` lets a stream tell its requests apart. */
@@ -296,7 +296,7 @@ void rpc_lease(struct rpc_call *call, enum replica_lease_ask ask, int64_t id, vo
 
 /* May the caller keep the lease? That needs the permission to delete all its keys, as its end does. ERR_PERMISSION,
  * ERR_NO_USER. */
-enum err rpc_may_keep_lease(struct kv_view *view, const struct caller *caller, int64_t id) MUST_USE;
+enum err rpc_may_keep_lease(struct kv_view *view, const struct caller *caller, int64_t id);
 
 /* Runs the work, and then `then` on the loop. If the row is_long, the work runs on another thread, which owns the
  * call's state and arenas until `then` runs. Neither runs if the call has ended before. */

@@ -16,7 +16,7 @@ struct rpc_count *rpc_counts_begun(struct rpc_counts *counts, const struct rpc_m
 void rpc_count_ended(struct rpc_count *count, enum rpc_code code, uint64_t took_ns);
 
 /* In the text format of Prometheus, of the methods that were called; for replica_add_metrics(). ON_ANY_THREAD */
-enum err rpc_counts_write(void *counts, struct buffer *buffer) MUST_USE;
+enum err rpc_counts_write(void *counts, struct buffer *buffer);
 
 /* "PermissionDenied": as grpc-go prints it. */
 const char *rpc_code_name(enum rpc_code code);

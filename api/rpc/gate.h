@@ -29,7 +29,7 @@ struct gate_options {
 
 struct gate;
 /* ERR_INVALID: the key of the tokens; logged. */
-enum err gate_new(const struct service *service, const struct gate_options *options, struct gate **ret_gate) MUST_USE;
+enum err gate_new(const struct service *service, const struct gate_options *options, struct gate **ret_gate);
 /* Waits for the work that has begun. Call it before reactor_free(), and gate_free() after it. */
 void gate_stop(struct gate *gate);
 void gate_free(struct gate *gate);
@@ -39,21 +39,21 @@ void gate_free(struct gate *gate);
 /* Begins the row of the call, or fails the call: now, or after a barrier. */
 void gate_begin(struct rpc_call *call);
 /* Finds out who sends a request of a stream: call->caller. ERR_BAD_TOKEN. */
-enum err gate_identify(struct rpc_call *call) MUST_USE;
+enum err gate_identify(struct rpc_call *call);
 /* Are users enabled? */
 bool gate_has_users(struct gate *gate);
 /* Do roles count for this call, and not the permissions of files? */
 bool gate_roles_count(const struct rpc_call *call);
 /* A user, or somebody with a certificate of the clients' CA? Otherwise ERR_NO_USER. */
-enum err gate_ask_for_user(const struct rpc_call *call) MUST_USE;
+enum err gate_ask_for_user(const struct rpc_call *call);
 /* Has the user the role root? Only while roles count. */
 bool gate_is_root(const struct rpc_call *call);
 /* Do the roles give this right? ERR_OK also if they do not count. After ERR_PERMISSION, fail the call or report it,
  * while the bytes of `wanted` are valid. */
-enum err gate_ask_for(struct rpc_call *call, const struct kv_grant *wanted) MUST_USE;
+enum err gate_ask_for(struct rpc_call *call, const struct kv_grant *wanted);
 /* Reports to the log and to the audit log whom the roles have refused something, if `err` says so. Returns the error
  * for the client: ERR_NO_USER if it is no user, because etcd's client for Go then logs in. */
-enum err gate_report(struct rpc_call *call, enum err err) MUST_USE;
+enum err gate_report(struct rpc_call *call, enum err err);
 /* The same, with the error as the answers of watches have it: as Go prints a status. */
 const char *gate_reason(struct rpc_call *call, enum err err, struct arena *arena);
 
@@ -70,9 +70,9 @@ struct guarded {
 void gate_guard(struct gate *gate, struct guarded *guarded);
 void gate_unguard(struct gate *gate, struct guarded *guarded);
 /* Call it before each use. False: users or roles have changed, and the part has ended. */
-bool gate_still_allows(struct gate *gate, struct guarded *guarded) MUST_USE;
+[[nodiscard]] bool gate_still_allows(struct gate *gate, struct guarded *guarded);
 /* Was the user of the token deleted? ERR_BAD_TOKEN. As in etcd, its end by time or by a new password does not count. */
-enum err gate_look_again(const struct rpc_call *call) MUST_USE;
+enum err gate_look_again(const struct rpc_call *call);
 
 /* ---- passwords ---- */
 

@@ -42,7 +42,7 @@ struct gatherings {
 /* go_on: called after gathering_add() returned false, when there is room, unless the call has ended. */
 void gathering_begin(struct gathering *gathering, struct rpc_call *call, void (*go_on)(struct gathering *gathering));
 /* Adds `size` bytes. False: the answer waits, or the call is finished because the answer exceeds the limit. */
-bool gathering_add(struct gathering *gathering, size_t size) MUST_USE;
+[[nodiscard]] bool gathering_add(struct gathering *gathering, size_t size);
 /* The answer is complete: the next one may have the turn. Its bytes stay counted. */
 void gathering_done(struct gathering *gathering);
 /* The call has ended. */

@@ -20,18 +20,18 @@
 #include "api/rpc/call.h"
 
 /* `need`: RPC_NEEDS_CERTIFICATE or above. ERR_PERMISSION; by the roles also ERR_NO_USER, ERR_USER_NOT_FOUND. */
-enum err rank_check(struct rpc_call *call, enum rpc_need need) MUST_USE;
+enum err rank_check(struct rpc_call *call, enum rpc_need need);
 /* Before anything is changed for the call. ERR_PERMISSION: see 3. */
-enum err rank_check_write(struct rpc_call *call) MUST_USE;
+enum err rank_check_write(struct rpc_call *call);
 /* Some keys are protected regardless of their file permissions: profiles and reserved names need an administrator, and
  * compact_rev_key needs a certificate. ERR_PERMISSION: the transaction changes one, and the caller may not. */
-enum err rank_check_txn(struct rpc_call *call, const struct kv_txn *txn) MUST_USE;
+enum err rank_check_txn(struct rpc_call *call, const struct kv_txn *txn);
 /* rank_check_txn() lets anyone delete a range that includes compact_rev_key while that key does not exist, but this
  * node may be behind. For such a transaction, this returns true and wraps it in one that requires the key to be absent,
  * which members of every release enforce. The wrapper borrows `txn`. */
 bool rank_guard_txn(struct rpc_call *call, const struct kv_txn *txn, struct kv_txn *ret_guarded);
 /* Turns the wrapper's result into that of the original transaction. ERR_PERMISSION, ERR_UNKNOWN_OUTCOME. */
-enum err rank_unwrap_result(struct rpc_call *call, struct kv_result *result) MUST_USE;
+enum err rank_unwrap_result(struct rpc_call *call, struct kv_result *result);
 /* Call this before changing the members. It includes rank_check_write(), and requires an administrator if the change
  * could give a machine write access. */
-enum err rank_check_change(struct rpc_call *call, const struct replica_change *change) MUST_USE;
+enum err rank_check_change(struct rpc_call *call, const struct replica_change *change);

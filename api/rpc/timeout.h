@@ -8,7 +8,7 @@
 #include "base/err.h"
 
 /* For gRPC calls: PROTOCOL-HTTP2, Timeout. ERR_INVALID. */
-enum err timeout_of_grpc(struct bytes text, uint64_t *ret_ns) MUST_USE;
+enum err timeout_of_grpc(struct bytes text, uint64_t *ret_ns);
 /* For requests to grpc-gateway, which accepts more: any number of digits, and a sign. A negative timeout gives -1.
  * ERR_INVALID. */
-enum err timeout_of_gateway(struct bytes text, int64_t *ret_ns) MUST_USE;
+enum err timeout_of_gateway(struct bytes text, int64_t *ret_ns);

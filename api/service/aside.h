@@ -29,4 +29,4 @@ struct aside *aside_new_lingering(struct reactor *reactor, size_t threads_max);
 void aside_wait(struct aside *aside);
 void aside_free(struct aside *aside); /* calls aside_wait() first */
 /* ERR_LIMIT: the system gives no thread, and none is running, so the work will not run. */
-enum err aside_begin(struct aside *aside, struct aside_work *work) MUST_USE;
+enum err aside_begin(struct aside *aside, struct aside_work *work);

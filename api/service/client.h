@@ -33,10 +33,10 @@ struct clients *clients_new(struct reactor *reactor);
 void clients_check(const struct clients *clients, int listener);
 /* Call it at once after accept(2), before anything is read. A reference, or NULL: then wait->found is called later,
  * unless clients_forget() comes first. */
-struct credentials *clients_find(struct clients *clients, int fd, struct client_wait *wait) MUST_USE;
+[[nodiscard]] struct credentials *clients_find(struct clients *clients, int fd, struct client_wait *wait);
 void clients_forget(struct client_wait *wait);
 /* A reference to the credentials of a client whose user is unknown. */
-struct credentials *clients_anonymous(struct clients *clients) MUST_USE;
+[[nodiscard]] struct credentials *clients_anonymous(struct clients *clients);
 /* Waits for the look-ups that have begun. Call it after the loop has ended, and before reactor_settle(). */
 void clients_stop(struct clients *clients);
 void clients_free(struct clients *clients); /* call it after clients_stop() and reactor_settle() */

@@ -114,10 +114,9 @@ struct connection_set {
 };
 
 enum err connection_set_init(struct connection_set *set, struct reactor *reactor, struct clients *clients,
-                             const struct connection_protocol *protocol,
-                             void *context) MUST_USE; /* ERR_LIMIT: no descriptors */
+                             const struct connection_protocol *protocol, void *context); /* ERR_LIMIT: no descriptors */
 /* The traffic metrics, under etcd's names; for replica_add_metrics(). ON_ANY_THREAD */
-enum err connection_set_metrics(void *set, struct buffer *buffer) MUST_USE;
+enum err connection_set_metrics(void *set, struct buffer *buffer);
 /* Closes all connections. Call these after the loop has stopped; reactor_free() frees the connections' memory. */
 void connection_set_close(struct connection_set *set);
 void connection_set_fini(struct connection_set *set);

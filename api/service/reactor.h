@@ -28,17 +28,17 @@ struct reactor_task {
 	void (*run)(struct reactor_task *task);
 };
 
-enum err reactor_new(struct reactor **ret_reactor) MUST_USE; /* ERR_LIMIT: no descriptors */
+enum err reactor_new(struct reactor **ret_reactor); /* ERR_LIMIT: no descriptors */
 /* Runs all posted tasks, and those that they post. Call it after the thread has ended. False: there was none. */
 bool reactor_settle(struct reactor *reactor);
 void reactor_free(struct reactor *reactor); /* after running all posted tasks */
 
-enum err reactor_start(struct reactor *reactor) MUST_USE; /* starts a thread with the api role */
-void reactor_stop(struct reactor *reactor);               /* waits for the thread to end */
+enum err reactor_start(struct reactor *reactor); /* starts a thread with the api role */
+void reactor_stop(struct reactor *reactor);      /* waits for the thread to end */
 
 /* Call these on the loop's thread, or while there is none. */
 /* ERR_LIMIT: the kernel cannot watch more descriptors; logged with the remedy. */
-enum err reactor_add(struct reactor *reactor, struct reactor_source *source, uint32_t events) MUST_USE;
+enum err reactor_add(struct reactor *reactor, struct reactor_source *source, uint32_t events);
 void reactor_change(struct reactor *reactor, struct reactor_source *source, uint32_t events);
 void reactor_remove(struct reactor *reactor, struct reactor_source *source); /* call it before closing the descriptor */
 void reactor_defer(struct reactor *reactor, struct reactor_task *task);

@@ -21,8 +21,8 @@ struct tick {
 };
 
 struct ticks;
-enum err ticks_new(struct reactor *reactor, struct ticks **ret_ticks) MUST_USE; /* ERR_LIMIT: no descriptors */
-void ticks_free(struct ticks *ticks);                                           /* call it when no tick is left */
+enum err ticks_new(struct reactor *reactor, struct ticks **ret_ticks); /* ERR_LIMIT: no descriptors */
+void ticks_free(struct ticks *ticks);                                  /* call it when no tick is left */
 void ticks_add(struct ticks *ticks, struct tick *tick);
 /* Runs once, soon after due_ns, and is removed before. Cheap for many ticks with the same delay. */
 void ticks_add_at(struct ticks *ticks, struct tick *tick, uint64_t due_ns);

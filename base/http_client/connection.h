@@ -20,11 +20,11 @@ struct connection {
 };
 
 /* Connects, with TLS if the URL wants it. Free it with connection_fini(), also after an error. */
-enum err connection_init(struct connection *connection, const struct remote *remote, struct problem *problem) MUST_USE;
+enum err connection_init(struct connection *connection, const struct remote *remote, struct problem *problem);
 void connection_fini(struct connection *connection);
-enum err connection_send(struct connection *connection, struct bytes bytes) MUST_USE;
+enum err connection_send(struct connection *connection, struct bytes bytes);
 /* Reads more into the input. ERR_OK, perhaps with nothing new. ERR_CLOSED, without a problem: there will be no more. */
-enum err connection_read(struct connection *connection) MUST_USE;
+enum err connection_read(struct connection *connection);
 /* The problem of a connection that ended too early, and of one without an answer. */
-enum err connection_lost(const struct connection *connection) MUST_USE;
-enum err connection_silent(const struct connection *connection) MUST_USE;
+enum err connection_lost(const struct connection *connection);
+enum err connection_silent(const struct connection *connection);

@@ -14,10 +14,10 @@ struct stream {
 
 void stream_close(struct stream *stream);
 /* Sends all of it, after what TLS has to say. False: see errno. EPROTO: TLS has failed. */
-bool stream_write(struct stream *stream, struct bytes clear) MUST_USE;
+[[nodiscard]] bool stream_write(struct stream *stream, struct bytes clear);
 /* Waits until the server has sent something, or has ended. False: the time is over (< 0: no limit), or a signal came
  * first. */
-bool stream_wait(const struct stream *stream, int wait_ms) MUST_USE;
+[[nodiscard]] bool stream_wait(const struct stream *stream, int wait_ms);
 /* Appends new data to the input, at most TLS_READ_BYTES_MAX. Returns its size; 0: there will be no more; -1: see errno.
  * EAGAIN: nothing for the caller yet, so wait again. EPROTO: TLS has failed. */
-ssize_t stream_read(struct stream *stream, struct buffer *input) MUST_USE;
+[[nodiscard]] ssize_t stream_read(struct stream *stream, struct buffer *input);

@@ -28,7 +28,7 @@ enum {
 
 /* Makes ca.crt and ca.key in the directory, which is created if it is missing. ERR_INVALID with the problem, also if
  * one of the files exists. *ret_expiry_s: in seconds since 1970. */
-enum err issue_ca(const char *directory, unsigned days, int64_t *ret_expiry_s, struct problem *ret_problem) MUST_USE;
+enum err issue_ca(const char *directory, unsigned days, int64_t *ret_expiry_s, struct problem *ret_problem);
 
 struct issue_request {
 	const char *ca_directory;
@@ -44,7 +44,7 @@ struct issue_request {
 
 /* Makes a new pair, or replaces it. The CA keeps a copy of the new certificate and of the former one. A node also gets
  * the CA's list of revoked certificates. ERR_INVALID with the problem. */
-enum err issue_pair(const struct issue_request *request, int64_t *ret_expiry_s, struct problem *ret_problem) MUST_USE;
+enum err issue_pair(const struct issue_request *request, int64_t *ret_expiry_s, struct problem *ret_problem);
 /* Whether the certificate that this request would replace is an administrator's. */
 bool issue_replaces_admin(const struct issue_request *request);
 /* The host names and addresses in that certificate, in the arena. Returns their number; 0 without a certificate. */

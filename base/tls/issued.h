@@ -57,7 +57,7 @@ struct issued_list {
 
 /* In the arena. It needs no key. ERR_INVALID with the problem. */
 enum err issued_read(const char *directory, struct arena *arena, struct issued_list *ret_list,
-                     struct problem *ret_problem) MUST_USE;
+                     struct problem *ret_problem);
 
 struct issued_revocation {
 	const char *directory;
@@ -72,4 +72,4 @@ struct issued_revocation {
 /* Revokes the certificates of this CA that have one of the names, and writes the list and its copies, also if nothing
  * is new. *ret_list: as issued_read() after that. ERR_INVALID with the problem, also if a name has no certificate. */
 enum err issued_revoke_some(const struct issued_revocation *revocation, struct arena *arena,
-                            struct issued_list *ret_list, struct problem *ret_problem) MUST_USE;
+                            struct issued_list *ret_list, struct problem *ret_problem);

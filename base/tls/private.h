@@ -51,7 +51,7 @@ int64_t chain_seconds(const ASN1_TIME *time); /* since 1970; 0: it is no time */
 int chain_add_namesake(int is_good, X509_STORE_CTX *judge);
 /* ---- crl.c ---- */
 /* Appends all lists of the file, and on failure perhaps some. ERR_INVALID with the problem. */
-enum err crl_read_file(const char *path, STACK_OF(X509_CRL) * lists, struct problem *ret_problem) MUST_USE;
+enum err crl_read_file(const char *path, STACK_OF(X509_CRL) * lists, struct problem *ret_problem);
 /* Appends the lists up to the first damage. Returns the number of bytes before it. */
 size_t crl_read(struct bytes content, STACK_OF(X509_CRL) * lists);
 bool crl_is_signed_by(X509_CRL *list, X509 *ca);
@@ -89,13 +89,13 @@ struct issue_ca {
 };
 /* Whether OpenSSL has the algorithms that a CA needs. Without them, an intact CA fails other checks, so call this
  * before blaming its files. */
-enum err issue_check_library(struct problem *ret_problem) MUST_USE;
+enum err issue_check_library(struct problem *ret_problem);
 /* Only the certificate. */
-enum err issue_ca_read(const char *directory, struct issue_ca *ca, struct problem *ret_problem) MUST_USE;
+enum err issue_ca_read(const char *directory, struct issue_ca *ca, struct problem *ret_problem);
 /* To sign with it. Waits while another process has it open: two new lists would each lack the other's entries. */
-enum err issue_ca_open(const char *directory, struct issue_ca *ca, struct problem *ret_problem) MUST_USE;
+enum err issue_ca_open(const char *directory, struct issue_ca *ca, struct problem *ret_problem);
 void issue_ca_close(struct issue_ca *ca);
-enum err issue_write_crl(const char *directory, struct bytes text, struct problem *ret_problem) MUST_USE;
+enum err issue_write_crl(const char *directory, struct bytes text, struct problem *ret_problem);
 X509 *issue_read_certificate(const char *path);                         /* NULL: there is none */
 const char *issue_serial(const X509 *certificate, struct arena *arena); /* hexadecimal */
 const char *issue_number(const ASN1_INTEGER *integer, struct arena *arena);
@@ -119,13 +119,13 @@ int mistake_no_password(char *room, int size, int writes, void *argument);
 bool observer_is_meant(const X509 *certificate);
 bool observer_read(const X509 *certificate, struct tls_observer *ret_observer);
 /* ---- pair.c ---- */
-enum err pair_check_library(struct problem *ret_problem) MUST_USE; /* a part of sign_check_library() */
+enum err pair_check_library(struct problem *ret_problem); /* a part of sign_check_library() */
 /* ---- probe.c ---- */
 #define POLICY_REMEDY                                                                                                  \
 	"relax the policy in openssl.cnf, or use a certificate that it allows ('etcfs cert' creates only ECDSA P-256 " \
 	"keys; see docs/certificates.md to use your own CA)"
 /* Call it when the certificate and the CAs are loaded. ERR_INVALID with the problem: no handshake can succeed. */
-enum err probe_context(SSL_CTX *context, const struct tls_options *options, struct problem *ret_problem) MUST_USE;
+enum err probe_context(SSL_CTX *context, const struct tls_options *options, struct problem *ret_problem);
 /* ---- published.c ---- */
 void published_add_user(struct tls_published *published, struct tls_files *files);
 unsigned published_generation(struct tls_published *published);
@@ -153,7 +153,7 @@ size_t sign_numbers_of_der(size_t number_bytes, struct bytes der, uint8_t *ret_n
 size_t sign_der_of_numbers(size_t number_bytes, struct bytes numbers, uint8_t ret_der[SIGN_BYTES_MAX]);
 /* ---- suites.c ---- */
 /* Narrows the versions, suites and groups of a new context. ERR_INVALID with the problem. */
-enum err suites_set(SSL_CTX *context, const struct tls_options *options, struct problem *ret_problem) MUST_USE;
+enum err suites_set(SSL_CTX *context, const struct tls_options *options, struct problem *ret_problem);
 /* ---- names.c ---- */
 bool names_cover(X509 *certificate, const char *host);
 /* The size of a host name without the final dot that marks it as complete. */

@@ -29,7 +29,7 @@ void sign_random(uint8_t *ret_bytes, size_t size);
 
 /* Whether OpenSSL allows the functions above, and one kind of pair. Where it does not, they end the process
  * (base/crypto.h). ERR_INVALID with the problem. */
-enum err sign_check_library(struct problem *ret_problem) MUST_USE;
+enum err sign_check_library(struct problem *ret_problem);
 
 /* A pair of keys. Both are random bytes to everybody else, and the public key does not show its kind. */
 enum { SIGN_PAIR_BYTES = 32, SIGN_PAIR_SIGNATURE_BYTES = 64 };
@@ -57,8 +57,7 @@ struct sign_options {
 
 struct sign_key;
 /* ERR_INVALID with the problem, which names the method or the file. */
-enum err sign_key_new(const struct sign_options *options, struct sign_key **ret_key,
-                      struct problem *ret_problem) MUST_USE;
+enum err sign_key_new(const struct sign_options *options, struct sign_key **ret_key, struct problem *ret_problem);
 void sign_key_free(struct sign_key *key); /* may be NULL */
 const char *sign_key_method(const struct sign_key *key);
 /* Has it the private key? */

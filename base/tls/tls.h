@@ -65,7 +65,7 @@ struct tls_context;
 /* ERR_INVALID with the problem, which names the file. The options must outlive the context and its sessions. Freed with
  * the last tls_context_unref(). */
 enum err tls_context_new(const struct tls_options *options, struct tls_context **ret_context,
-                         struct problem *ret_problem) MUST_USE;
+                         struct problem *ret_problem);
 struct tls_context *tls_context_ref(struct tls_context *context);
 void tls_context_unref(struct tls_context *context); /* may be NULL */
 /* Whether the files are still those that it was made from. Follows symlinks. */
@@ -74,8 +74,7 @@ bool tls_context_is_current(const struct tls_context *context);
 int64_t tls_context_expiry_s(const struct tls_context *context);
 /* ERR_INVALID with the problem: its certificate covers none of the hosts in this node's peer URLs. They are
  * comma-separated; "": any certificate will do. */
-enum err tls_context_check_hosts(const struct tls_context *context, const char *hosts,
-                                 struct problem *ret_problem) MUST_USE;
+enum err tls_context_check_hosts(const struct tls_context *context, const char *hosts, struct problem *ret_problem);
 
 /* When the list of revoked certificates should have been replaced by a newer one; 0: there is no list, or no date. */
 int64_t tls_context_crl_due_s(const struct tls_context *context);
@@ -100,7 +99,7 @@ struct tls_files;
 
 /* Logged: ERR_INVALID. `refusers` are those who would refuse an expired certificate, for the log. Both must outlive the
  * result. */
-enum err tls_files_open(const struct tls_options *options, const char *refusers, struct tls_files **ret_files) MUST_USE;
+enum err tls_files_open(const struct tls_options *options, const char *refusers, struct tls_files **ret_files);
 void tls_files_close(struct tls_files *files); /* may be NULL */
 /* Makes a new context if a file has changed. If the files do not fit together, the old one stays. True: there is a new
  * one. Also warns before the certificate expires. Call it every few seconds, on one thread at a time that may wait for

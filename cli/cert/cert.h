@@ -29,20 +29,20 @@ struct cert_node cert_node_of(const char *name, const char *ca_directory);
 /* Adds a host name or an address that a user has given, unless it is there. */
 void cert_node_add(struct cert_node *node, const char *host, struct arena *arena);
 /* ERR_INVALID with the problem: it was meant as an address, but is none, or has the size of its network. */
-enum err cert_check_address(const char *host, struct problem *ret_problem) MUST_USE;
+enum err cert_check_address(const char *host, struct problem *ret_problem);
 /* Makes or renews it, and fills in the rest. ERR_INVALID with the problem. */
-enum err cert_node_issue(struct cert_node *node, struct arena *arena, struct problem *ret_problem) MUST_USE;
+enum err cert_node_issue(struct cert_node *node, struct arena *arena, struct problem *ret_problem);
 /* Says so if another certificate of this relay is valid for another profile. */
 void cert_warn_of_former_profile(const struct cert_node *relay, struct arena *arena);
 /* ERR_INVALID with the problem: no profile can have this name. */
-enum err cert_check_profile(const char *profile, struct problem *ret_problem) MUST_USE;
+enum err cert_check_profile(const char *profile, struct problem *ret_problem);
 /* A name has one directory, and is revoked as a whole. So observers and relays share theirs with no other kind.
  * ERR_INVALID with the problem. */
 enum err cert_check_name(const char *ca_directory, const char *name, enum issued_kind kind,
-                         struct problem *ret_problem) MUST_USE;
+                         struct problem *ret_problem);
 
 /* ERR_INVALID with the problem: an observer of another profile has this name. */
-enum err cert_check_observer(const struct cert_node *observer, struct problem *ret_problem) MUST_USE;
+enum err cert_check_observer(const struct cert_node *observer, struct problem *ret_problem);
 
 /* Fails, with a message, if a file was skipped. */
 enum cli_exit cert_report_unread(const struct issued_list *list);
@@ -54,7 +54,7 @@ enum cli_exit cert_publish(const struct invocation *invocation, struct issued_re
 /* Where the CA is. */
 const char *cert_directory(const struct invocation *invocation);
 /* Fails if another user could choose that directory. Prints its error. */
-enum cli_exit cert_check_directory(const struct invocation *invocation) MUST_USE;
+[[nodiscard]] enum cli_exit cert_check_directory(const struct invocation *invocation);
 /* The words to add to the next commands: " --dir DIR", or "". */
 const char *cert_option(const struct invocation *invocation, struct arena *arena);
 /* "2031-12-21" */

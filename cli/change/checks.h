@@ -12,4 +12,4 @@
 
 /* Whether this machine's synced paths concern the command: root runs it, and not against a remote node. */
 bool change_knows_paths(const struct invocation *invocation);
-enum cli_exit change_run_checks(struct plan *plan) MUST_USE;
+[[nodiscard]] enum cli_exit change_run_checks(struct plan *plan);

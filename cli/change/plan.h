@@ -29,9 +29,9 @@ struct plan {
 
 /* The cost follows the number of changes, not the size of the tree. Everything is in the change's arena. It takes
  * the attributes out of change->result, because the commands' JSON does not have them. */
-enum cli_exit plan_read(const struct change *change, struct plan *ret_plan) MUST_USE;
+[[nodiscard]] enum cli_exit plan_read(const struct change *change, struct plan *ret_plan);
 /* Fetches the future content of a file, if it has to come from the history. */
-enum cli_exit plan_load(const struct plan *plan, struct planned_file *file) MUST_USE;
+[[nodiscard]] enum cli_exit plan_load(const struct plan *plan, struct planned_file *file);
 
 /* The name of a key at or below the path in a request. The path itself is "" as a file, and "/" as a directory. */
 struct bytes plan_name_of(struct bytes path, struct bytes key);

@@ -7,4 +7,4 @@
 /* Whether the attributes mark a key as a template. Only administrators see that mark. */
 bool change_marks_template(Etcfs__Control__Xattr *const *xattrs, size_t count);
 /* Also renders the templates for this machine, so that the checks see them as sync would install them. */
-enum cli_exit change_protect_templates(struct plan *plan) MUST_USE;
+[[nodiscard]] enum cli_exit change_protect_templates(struct plan *plan);

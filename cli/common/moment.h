@@ -13,12 +13,12 @@ struct moment {
 
 /* Parses what base/when.h reads, where a time without a zone is UTC. Asks date(1) about anything else, in local time:
  * "10 minutes ago", yesterday, 14:05. Refuses a time in the future. Prints the reason for a failure. */
-enum cli_exit moment_read(const char *text, struct arena *arena, struct moment *ret_moment) MUST_USE;
+[[nodiscard]] enum cli_exit moment_read(const char *text, struct arena *arena, struct moment *ret_moment);
 /* The same for commands that change nothing, where a time in the future only causes a warning. */
-enum cli_exit moment_read_any(const char *text, struct arena *arena, struct moment *ret_moment) MUST_USE;
+[[nodiscard]] enum cli_exit moment_read_any(const char *text, struct arena *arena, struct moment *ret_moment);
 /* The --at of such a command. `when` is empty without it, and for "now". Refuses --at together with --revision. */
-enum cli_exit moment_read_at(const struct invocation *invocation, struct arena *arena,
-                             struct moment *ret_moment) MUST_USE;
+[[nodiscard]] enum cli_exit moment_read_at(const struct invocation *invocation, struct arena *arena,
+                                           struct moment *ret_moment);
 
 /* "Mon 21 Dec 2026 14:05:00 CET, 10 minutes ago". */
 const char *moment_words(int64_t time_ns, int64_t now_ns, struct arena *arena);

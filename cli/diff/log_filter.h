@@ -16,8 +16,8 @@ struct log_filter {
 };
 
 /* The filter begins as {0}, and must be freed after a failure too. */
-enum cli_exit log_filter_read(const struct invocation *invocation, struct arena *arena,
-                              struct log_filter *filter) MUST_USE;
+[[nodiscard]] enum cli_exit log_filter_read(const struct invocation *invocation, struct arena *arena,
+                                            struct log_filter *filter);
 void log_filter_fini(struct log_filter *filter);
 
 /* The log is read backwards, so it ends with the first change that is too old. */

@@ -7,5 +7,5 @@
 
 /* Prints those of the change's events. A file that is compacted, or that the user may not read, gets a line that says
  * so, and is no failure. */
-enum cli_exit patch_print(const struct invocation *invocation, const Etcfs__Control__Change *change,
-                          struct arena *arena) MUST_USE;
+[[nodiscard]] enum cli_exit patch_print(const struct invocation *invocation, const Etcfs__Control__Change *change,
+                                        struct arena *arena);

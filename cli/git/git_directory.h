@@ -9,9 +9,9 @@
 
 /* Creates a private, bare repository if the directory is empty, or completes one whose creation was interrupted.
  * Refuses one in which another user could have put a hook or a setting, because git would run these. */
-enum cli_exit git_directory_prepare(const struct git_repository *repository) MUST_USE;
+[[nodiscard]] enum cli_exit git_directory_prepare(const struct git_repository *repository);
 /* Says that the directory contains something else. */
-enum cli_exit git_directory_refuse(const struct git_repository *repository) MUST_USE;
+[[nodiscard]] enum cli_exit git_directory_refuse(const struct git_repository *repository);
 /* Removes the locks of an export that did not finish. */
 void git_directory_unlock(const struct git_repository *repository);
 /* The path of a file in the repository, even if another user renames its directory. */

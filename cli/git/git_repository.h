@@ -20,13 +20,13 @@ struct git_repository {
 
 /* Creates the repository if the directory is missing or empty. Waits for another export to it, and recovers from one
  * that was interrupted. */
-enum cli_exit git_repository_open(const char *path, struct git_repository *ret_repository) MUST_USE;
+[[nodiscard]] enum cli_exit git_repository_open(const char *path, struct git_repository *ret_repository);
 void git_repository_close(struct git_repository *repository);
 /* The committer's name, a newline, and the message of the branch's last commit. If there is no such branch yet, the
  * text is empty, and the directory is made private. */
-enum cli_exit git_repository_tip(struct git_repository *repository, struct arena *arena,
-                                 const char **ret_text) MUST_USE;
+[[nodiscard]] enum cli_exit git_repository_tip(struct git_repository *repository, struct arena *arena,
+                                               const char **ret_text);
 
 /* The branch moves only at a checkpoint and at the end, so it never has half a commit. */
-enum cli_exit git_import_begin(struct git_repository *repository) MUST_USE;
-enum cli_exit git_import_end(struct git_repository *repository) MUST_USE;
+[[nodiscard]] enum cli_exit git_import_begin(struct git_repository *repository);
+[[nodiscard]] enum cli_exit git_import_end(struct git_repository *repository);

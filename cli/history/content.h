@@ -6,8 +6,9 @@
 #include "cli/history/file_version.h"
 
 /* The file must exist. Its content is in the arena, or borrowed from the version. */
-enum cli_exit content_read(const struct invocation *invocation, const struct file_version *version, struct arena *arena,
-                           struct bytes *ret_content) MUST_USE;
+[[nodiscard]] enum cli_exit content_read(const struct invocation *invocation, const struct file_version *version,
+                                         struct arena *arena, struct bytes *ret_content);
 /* Prints the difference as etcfs diff does, but includes the text of an added or removed file. Both are known. */
-enum cli_exit content_print_difference(const struct invocation *invocation, const struct file_version *before,
-                                       const struct file_version *after) MUST_USE;
+[[nodiscard]] enum cli_exit content_print_difference(const struct invocation *invocation,
+                                                     const struct file_version *before,
+                                                     const struct file_version *after);

@@ -15,7 +15,7 @@ struct extraction {
 	struct progress progress;
 };
 
-enum cli_exit extraction_add(struct extraction *extraction, const Etcfs__Control__ApplyFile *file) MUST_USE;
+[[nodiscard]] enum cli_exit extraction_add(struct extraction *extraction, const Etcfs__Control__ApplyFile *file);
 bool extraction_is_empty(const struct extraction *extraction); /* the source has nothing at the path */
 /* Frees it, and prints the result, with `tail` at the end of its text. `status`: of the work so far. */
-enum cli_exit extraction_end(struct extraction *extraction, enum cli_exit status, const char *tail) MUST_USE;
+[[nodiscard]] enum cli_exit extraction_end(struct extraction *extraction, enum cli_exit status, const char *tail);

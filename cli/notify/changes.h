@@ -11,7 +11,7 @@ struct changes_span {
 };
 
 /* The revision of the newest change in the span, or span.after if it has none. */
-enum err changes_find(const struct invocation *invocation, struct changes_span span, int64_t *ret_revision) MUST_USE;
+enum err changes_find(const struct invocation *invocation, struct changes_span span, int64_t *ret_revision);
 /* Asks for the newest changes of the span. The answer may have older ones too. */
 Etcfs__Control__LogRequest changes_request(const char *path, struct changes_span span, uint32_t limit);
 bool changes_is_news(const Etcfs__Control__Event *event);
@@ -19,4 +19,4 @@ bool changes_is_news(const Etcfs__Control__Event *event);
 Notify__Change *changes_heading(const Etcfs__Control__Change *change, struct arena *arena);
 /* Adds the newest revisions one by one, as --json reports them. */
 enum err changes_describe(const struct invocation *invocation, struct changes_span span, Notify__Message *message,
-                          struct arena *arena) MUST_USE;
+                          struct arena *arena);

@@ -11,7 +11,7 @@ enum { DIFFS_MAX = 30 /* in one message */ };
 
 /* Sets the file's diff across all the edits, or its note. Fails only if diff_may_retry(). */
 enum err diff_add(const struct invocation *invocation, struct key_history history, size_t *diffs_left,
-                  Notify__File *file, struct arena *arena) MUST_USE;
+                  Notify__File *file, struct arena *arena);
 /* Whether a request has failed only because the cluster did not answer. */
 bool diff_may_retry(enum err err);
 /* Escapes the control characters, except for tabs and line ends. */

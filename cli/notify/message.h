@@ -15,4 +15,4 @@ struct delivery {
 };
 
 /* Sets the subject, and runs the command of --exec. Logs the outcome. False: the command has failed. */
-bool message_send(const struct delivery *delivery, struct arena *arena) MUST_USE;
+[[nodiscard]] bool message_send(const struct delivery *delivery, struct arena *arena);

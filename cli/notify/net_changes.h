@@ -6,4 +6,4 @@
 
 /* Adds each file's difference across the span, under its last revision and with the authors and messages of all. */
 enum err net_changes_describe(const struct invocation *invocation, struct changes_span span, Notify__Message *message,
-                              struct arena *arena) MUST_USE;
+                              struct arena *arena);

@@ -20,7 +20,7 @@ struct alias {
 enum alias_links { ALIAS_FOLLOW_LINKS, ALIAS_ASSUME_NO_LINKS };
 
 /* Returns false if the word is not an alias. This accesses neither the mount nor the node. */
-bool alias_find(const char *word, struct arena *arena, struct alias *ret_alias) MUST_USE;
+[[nodiscard]] bool alias_find(const char *word, struct arena *arena, struct alias *ret_alias);
 /* Walks the rest of the path. Following links accesses the mount. A link at the end always stands for itself. */
 void alias_finish(struct alias *alias, enum alias_links links, struct arena *arena);
 /* Returns the key of a finished alias. Returns NULL if it ends outside the node's mount and its bind mounts, or in a

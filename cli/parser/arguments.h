@@ -5,8 +5,8 @@
 #include "cli/common/command.h"
 
 /* Afterwards, the command can run. Prints the reason for a failure. */
-enum cli_exit command_resolve(const struct command *command, struct arena *arena,
-                              struct invocation *invocation) MUST_USE;
+[[nodiscard]] enum cli_exit command_resolve(const struct command *command, struct arena *arena,
+                                            struct invocation *invocation);
 
 /* Whether the first argument could be meant as the value of --edit, as in `etcfs undo 41-56`. */
 bool arguments_begin_with_edit(const struct command *command, const struct invocation *invocation);

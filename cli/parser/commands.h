@@ -21,7 +21,7 @@ const char *command_last_word(const struct command *command);
 /* Finds a subcommand by its last word or its alias. If there is none, *ret_nearest is a similar word, or NULL. */
 const struct command *command_find(const struct command *parent, const char *word, const char **ret_nearest);
 /* Replaces *command with its subcommand. Prints the reason on EXIT_USAGE. */
-enum cli_exit command_descend(const char *word, const struct command **command) MUST_USE;
+[[nodiscard]] enum cli_exit command_descend(const char *word, const struct command **command);
 /* Returns the command's exit status for this failure on its command line. */
 enum cli_exit command_line_failure(const struct command *command, enum cli_exit status);
 

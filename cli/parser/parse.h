@@ -6,5 +6,5 @@
 
 /* Parses the words after the program's name. Prints the reason on EXIT_USAGE. With only --help or --version,
  * *ret_command is NULL. */
-enum cli_exit command_parse(int argc, char *const *argv, struct invocation *ret_invocation,
-                            const struct command **ret_command) MUST_USE;
+[[nodiscard]] enum cli_exit command_parse(int argc, char *const *argv, struct invocation *ret_invocation,
+                                          const struct command **ret_command);

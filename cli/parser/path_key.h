@@ -7,9 +7,9 @@
 /* Returns NULL if this machine does not sync the path. */
 const char *path_key_synced(const char *word, struct arena *arena);
 /* Replaces a path with its key. The file need not exist. Prints an error if it is neither on a mount nor synced. */
-enum cli_exit path_key_ask_mount(struct arena *arena, const char **word) MUST_USE;
+[[nodiscard]] enum cli_exit path_key_ask_mount(struct arena *arena, const char **word);
 /* Refuses a path below .etcfs/at. It has the key of today's file, so a command must not change anything through it. */
-enum cli_exit path_key_check_past(const char *word, struct arena *arena) MUST_USE;
+[[nodiscard]] enum cli_exit path_key_check_past(const char *word, struct arena *arena);
 /* Shortens the word to the first link on the mount that it passes through, and returns the part that was cut off. */
 const char *path_key_cut_at_link(struct arena *arena, const char **word);
 /* Copies the word's trailing slash to the key, because it denotes a directory even if none exists. */

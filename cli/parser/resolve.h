@@ -8,7 +8,7 @@
 /* Whether a command receives an argument of this type as a key. */
 bool resolve_is_key(enum argument_type type);
 /* Replaces the word with its key. Prints the reason for a failure. */
-enum cli_exit resolve_key(enum argument_type type, const struct invocation *invocation, struct arena *arena,
-                          const char **word) MUST_USE;
+[[nodiscard]] enum cli_exit resolve_key(enum argument_type type, const struct invocation *invocation,
+                                        struct arena *arena, const char **word);
 /* Whether it is certain that the working directory has no file of this name in the cluster or its history. */
 bool resolve_names_no_file(const struct invocation *invocation, const char *name, struct arena *arena);

@@ -12,6 +12,6 @@ struct restore_outcome {
 };
 
 /* Makes the change, and prints its outcome. A person is first shown the list of files, and is asked. */
-enum cli_exit restore_make(struct change *change, struct restore_outcome *outcome) MUST_USE;
+[[nodiscard]] enum cli_exit restore_make(struct change *change, struct restore_outcome *outcome);
 /* After change_make(): prints everything that was not shown yet, or JSON. */
 void restore_report(const struct change *change, struct restore_outcome *outcome);

@@ -6,12 +6,12 @@
 #include "cli/common/command.h"
 
 /* etcfs restore --at */
-enum cli_exit restore_from_history(const struct invocation *invocation, struct arena *arena) MUST_USE;
+[[nodiscard]] enum cli_exit restore_from_history(const struct invocation *invocation, struct arena *arena);
 /* etcfs restore --from */
-enum cli_exit restore_from_backup(const struct invocation *invocation, struct arena *arena) MUST_USE;
+[[nodiscard]] enum cli_exit restore_from_backup(const struct invocation *invocation, struct arena *arena);
 /* etcfs restore --users --at */
-enum cli_exit restore_accounts(const struct invocation *invocation, struct arena *arena) MUST_USE;
+[[nodiscard]] enum cli_exit restore_accounts(const struct invocation *invocation, struct arena *arena);
 
 /* Narrows a request with the whole directory of the accounts down to those of --users [NAME]. */
-enum cli_exit restore_select_accounts(const struct invocation *invocation, Etcfs__Control__ImportRequest *request,
-                                      struct arena *arena) MUST_USE;
+[[nodiscard]] enum cli_exit restore_select_accounts(const struct invocation *invocation,
+                                                    Etcfs__Control__ImportRequest *request, struct arena *arena);

@@ -17,7 +17,7 @@ struct staged {
 };
 
 /* Reads the plans again. */
-enum cli_exit staged_read(struct staged *staged, const struct invocation *invocation, struct bytes path) MUST_USE;
+[[nodiscard]] enum cli_exit staged_read(struct staged *staged, const struct invocation *invocation, struct bytes path);
 /* Looks for the reason and the output of the failure in a report. A later report replaces them, because an observer's
  * report may be older than the failure. */
 void staged_find_output(struct staged *staged, const char *machine, const Etcfs__Control__MachineReport *report);

@@ -8,4 +8,4 @@
 
 /* From now on, a signal that ends the watcher also ends its command, and tells the node. */
 void exec_end_by_signals(void);
-enum err exec_run(const char *command, struct tee *output, struct problem *problem) MUST_USE;
+enum err exec_run(const char *command, struct tee *output, struct problem *problem);

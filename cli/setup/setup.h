@@ -44,20 +44,20 @@ struct setup {
 /* ---- setup.c ---- */
 
 /* The command line is wrong, not this machine. Returns `err`. */
-enum err setup_misused(struct setup *setup, enum err err) MUST_USE;
-enum err setup_check_root(struct setup *setup) MUST_USE;
+enum err setup_misused(struct setup *setup, enum err err);
+enum err setup_check_root(struct setup *setup);
 /* The options of this machine. */
-enum err setup_read_own(struct setup *setup, const char *remedy, struct setup_node *ret_own) MUST_USE;
+enum err setup_read_own(struct setup *setup, const char *remedy, struct setup_node *ret_own);
 const char *setup_data_directory(const struct setup *setup, const struct setup_node *own);
 
 /* ---- setup_members.c ---- */
 
 /* `port` is the default. `origin` names the address in errors. */
 enum err setup_read_address(struct setup *setup, const char *address, const char *port, const char *origin,
-                            struct url *ret_url) MUST_USE;
+                            struct url *ret_url);
 /* These set the members and `self`: from the arguments, or from this machine's host name and address. */
-enum err setup_members_read(struct setup *setup) MUST_USE;
-enum err setup_members_guess(struct setup *setup) MUST_USE;
+enum err setup_members_read(struct setup *setup);
+enum err setup_members_guess(struct setup *setup);
 const char *setup_member_url(const struct setup_member *member, struct arena *arena);
 /* The value of initial-cluster. */
 const char *setup_members_list(const struct setup *setup);
@@ -68,34 +68,33 @@ void setup_listen_everywhere(struct setup_node *node, const struct url *url, str
 /* ---- setup_issue.c ---- */
 
 /* Creates the CA unless it exists. */
-enum err setup_make_ca(struct setup *setup) MUST_USE;
-enum err setup_check_ca(struct setup *setup) MUST_USE;
+enum err setup_make_ca(struct setup *setup);
+enum err setup_check_ca(struct setup *setup);
 /* "etcfs-NAME.setup" */
 const char *setup_file_name(const char *name, struct arena *arena);
 /* Issues a new certificate and key. Only for --observer, a suitable certificate is reused. */
 enum err setup_make_file(struct setup *setup, const struct setup_member *member, const struct setup_node *node,
-                         struct setup_file *ret_file) MUST_USE;
+                         struct setup_file *ret_file);
 /* Fails if setup_write_file() would need the CA, and the CA is missing. */
-enum err setup_check_file(struct setup *setup, const struct setup_member *member,
-                          const struct setup_node *node) MUST_USE;
+enum err setup_check_file(struct setup *setup, const struct setup_member *member, const struct setup_node *node);
 /* Writes the member's file unless it is up to date, and sets member->file. With --dry-run, only shows the options. */
-enum err setup_write_file(struct setup *setup, struct setup_member *member, const struct setup_node *node) MUST_USE;
+enum err setup_write_file(struct setup *setup, struct setup_member *member, const struct setup_node *node);
 
 /* ---- setup_begin.c, setup_add.c, setup_use.c ---- */
 
-enum err setup_begin(struct setup *setup) MUST_USE;
+enum err setup_begin(struct setup *setup);
 /* Checks that this machine can become the member `self`. */
-enum err setup_check_self(struct setup *setup, const struct setup_node *node) MUST_USE;
-enum err setup_add(struct setup *setup) MUST_USE;
-enum err setup_use(struct setup *setup) MUST_USE;
+enum err setup_check_self(struct setup *setup, const struct setup_node *node);
+enum err setup_add(struct setup *setup);
+enum err setup_use(struct setup *setup);
 
 /* ---- setup_preset.c ---- */
 
 /* These set setup->has_preset: from --preset, and, without that option, from this machine's configuration or the CA. */
-enum err setup_preset_read(struct setup *setup) MUST_USE;
+enum err setup_preset_read(struct setup *setup);
 void setup_preset_inherit(struct setup *setup);
 /* Records a new cluster's preset in the CA directory. */
-enum err setup_preset_record(struct setup *setup) MUST_USE;
+enum err setup_preset_record(struct setup *setup);
 void setup_preset_apply(const struct setup *setup, struct setup_node *node);
 bool setup_preset_is_in_node(const struct setup_node *node);
 bool setup_preset_is_on_machine(struct setup *setup);
@@ -104,18 +103,18 @@ bool setup_preset_is_on_machine(struct setup *setup);
 
 /* For a machine that is already set up: succeeds and says so if it was set up as this node, and otherwise names the
  * difference. `certificate` is that of a setup file, or empty. */
-enum err setup_check_repeated(struct setup *setup, const struct setup_node *node, struct bytes certificate) MUST_USE;
+enum err setup_check_repeated(struct setup *setup, const struct setup_node *node, struct bytes certificate);
 
 /* ---- setup_sync.c ---- */
 
 /* These set setup->sync_list: from --sync-list, and from the part of a setup file unless there is that option. */
-enum err setup_sync_read(struct setup *setup) MUST_USE;
-enum err setup_sync_read_part(struct setup *setup, struct bytes part) MUST_USE;
+enum err setup_sync_read(struct setup *setup);
+enum err setup_sync_read_part(struct setup *setup, struct bytes part);
 /* The list as a part of a setup file. It is empty if the list is. */
 struct bytes setup_sync_part(const struct setup *setup);
 bool setup_sync_has_part(const struct setup *setup, struct bytes part);
 /* Shows the list, and imports it on this machine or image. Prints its errors. */
-enum cli_exit setup_sync_import(struct setup *setup) MUST_USE;
+[[nodiscard]] enum cli_exit setup_sync_import(struct setup *setup);
 
 /* ---- setup_tell.c ---- */
 
@@ -135,8 +134,8 @@ void setup_tell_busy_port(const struct setup *setup, const struct setup_node *no
 /* ---- setup_observer.c ---- */
 
 /* Sets the profile and the upstreams, as far as they are given. */
-enum err setup_read_observer_options(struct setup *setup) MUST_USE;
+enum err setup_read_observer_options(struct setup *setup);
 /* Writes the file of --observer, or those of --relay. */
-enum err setup_add_observers(struct setup *setup) MUST_USE;
+enum err setup_add_observers(struct setup *setup);
 /* Fits the options in such a file to this machine and to the command line. */
-enum err setup_adapt_observer(struct setup *setup, struct setup_node *node) MUST_USE;
+enum err setup_adapt_observer(struct setup *setup, struct setup_node *node);

@@ -12,7 +12,7 @@ enum setup_place {
 };
 
 /* ERR_INVALID with the problem: the host name has no address. */
-enum err setup_address_find(const struct url *url, enum setup_place *ret_place, struct problem *ret_problem) MUST_USE;
+enum err setup_address_find(const struct url *url, enum setup_place *ret_place, struct problem *ret_problem);
 bool setup_address_is_number(const char *host); /* and not a host name */
 /* The same port at all addresses. A name may have addresses of both families, which [::] takes. */
 struct url setup_address_any(const struct url *url);

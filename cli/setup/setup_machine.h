@@ -28,10 +28,10 @@ bool setup_machine_read_record(const struct setup_machine *machine, const struct
 /* Checks that nothing is in the way of setup_machine_install() on a machine that is not set up. ERR_INVALID with the
  * problem. */
 enum err setup_machine_check(const struct setup_machine *machine, const struct setup_node *node, struct arena *arena,
-                             struct problem *ret_problem) MUST_USE;
+                             struct problem *ret_problem);
 /* Writes the record first, then the certificate and the mount point, and the options last. After an error or an
  * interruption, nothing is left that would be in the way of another try. */
 enum err setup_machine_install(const struct setup_machine *machine, const struct setup_file *file, struct arena *arena,
-                               struct problem *ret_problem) MUST_USE;
+                               struct problem *ret_problem);
 /* Creates a directory and those above it. */
-enum err setup_make_directory(const char *path, unsigned mode, struct problem *ret_problem) MUST_USE;
+enum err setup_make_directory(const char *path, unsigned mode, struct problem *ret_problem);

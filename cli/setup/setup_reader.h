@@ -15,4 +15,4 @@ bool setup_reader_is_forced(const char *data_directory, const char *name, struct
 /* Adds the member through the daemon with this data directory, unless it is there and only reads. ERR_INVALID with the
  * problem. */
 enum err setup_reader_add(const char *data_directory, const char *name, const char *url, struct arena *arena,
-                          struct problem *ret_problem) MUST_USE;
+                          struct problem *ret_problem);

@@ -8,5 +8,5 @@
 enum diff_contents { DIFF_ALL, DIFF_PUBLIC };
 
 /* Prints the names of the last round at and below `below`. Sets *ret_differs if there is one, and never clears it. */
-enum cli_exit diff_print(struct session *session, const char *below, enum diff_contents contents,
-                         bool *ret_differs) MUST_USE;
+[[nodiscard]] enum cli_exit diff_print(struct session *session, const char *below, enum diff_contents contents,
+                                       bool *ret_differs);

@@ -8,12 +8,12 @@
 struct setting_list entry_values(const char *const *values, struct arena *arena);
 
 /* Whether the path can be synced alongside those in session->list. Asks before it lets a guard be dropped. */
-enum cli_exit entry_check(const struct session *session, const struct synced *synced) MUST_USE;
+[[nodiscard]] enum cli_exit entry_check(const struct session *session, const struct synced *synced);
 bool entry_is_listed(const struct synced *synced, struct arena *arena);
 /* Puts the entry into session->list only, so that the next path and the summary of the same command go by it. */
 void entry_pretend(struct session *session, const struct synced *synced);
 /* If the path is not in the list, a failed add or a removal may have left a state behind. This forgets that state. */
-enum cli_exit entry_forget_stale(const struct synced *synced, struct arena *arena) MUST_USE;
+[[nodiscard]] enum cli_exit entry_forget_stale(const struct synced *synced, struct arena *arena);
 
 /* Keeps other commands from adding this path, or one that overlaps with it. Both locks are -1 after a failure. */
 int entry_lock(const struct synced *synced, struct arena *arena);
@@ -23,4 +23,4 @@ void entry_unlock(int *lock);
 #define AUTO_ENTRY_LOCK __attribute__((cleanup(entry_unlock)))
 
 /* Sets synced->is_paused from the old entry, and session->has_changed if the entry was different. */
-enum cli_exit entry_write(struct session *session, struct synced *synced) MUST_USE;
+[[nodiscard]] enum cli_exit entry_write(struct session *session, struct synced *synced);

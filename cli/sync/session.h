@@ -35,39 +35,39 @@ struct session {
 void session_close(struct session *session);
 
 /* Checks the options and the user, and lets the process ignore SIGIO. */
-enum cli_exit session_prepare(const struct invocation *invocation) MUST_USE;
+[[nodiscard]] enum cli_exit session_prepare(const struct invocation *invocation);
 /* Does the same, reads the list including its lost paths, and connects. It is no error if the node cannot be asked. */
-enum cli_exit session_open(struct session *session) MUST_USE;
+[[nodiscard]] enum cli_exit session_open(struct session *session);
 /* Reads only the entries that exist, for a command that is about to change them. */
-enum cli_exit session_read_list(struct session *session) MUST_USE;
+[[nodiscard]] enum cli_exit session_read_list(struct session *session);
 /* Reports this machine's list to the node. */
 void session_report_list(struct session *session);
 
 /* The absolute path for a word, without following links. */
 const char *session_path(const char *word, struct arena *arena);
 /* Selects a path for each argument, or the accounts for --users. Without either, it selects all paths. */
-enum cli_exit session_select(struct session *session) MUST_USE;
+[[nodiscard]] enum cli_exit session_select(struct session *session);
 
 /* Replaces session->round with a new round, which is repeated for a moment if files are changing. `choice` may be
  * NULL. */
 void session_run(struct session *session, const struct synced *synced, enum round_kind kind,
                  const struct choice *choice);
 /* Does that as a dry run. Fails if the round has not seen both sides, or has found no name at or below `below`. */
-enum cli_exit session_look(struct session *session, const struct synced *synced, const char *below,
-                           const struct choice *choice) MUST_USE;
+[[nodiscard]] enum cli_exit session_look(struct session *session, const struct synced *synced, const char *below,
+                                         const struct choice *choice);
 /* Runs a round that changes files, prints its steps, and adds its outcome to the summary. */
-enum cli_exit session_change(struct session *session, const struct synced *synced,
-                             const struct choice *choice) MUST_USE;
+[[nodiscard]] enum cli_exit session_change(struct session *session, const struct synced *synced,
+                                           const struct choice *choice);
 
 /* Whether some users cannot read this side's version of a name in the last round. */
 bool session_is_private(const struct session *session, const struct name *name, enum side side);
 /* Asks for a yes if the last round, a dry run, would publish such files. */
-enum cli_exit session_confirm_private(struct session *session) MUST_USE;
+[[nodiscard]] enum cli_exit session_confirm_private(struct session *session);
 /* A digest of both versions of every file at or below `below` whose sides differ. */
 struct bytes session_digest(const struct round *look, const char *below, struct arena *arena);
 /* Call this with a new dry run after a question. It fails unless that still has the digest of the preview. */
-enum cli_exit session_check_shown(const struct round *look, const char *below, struct bytes shown) MUST_USE;
+[[nodiscard]] enum cli_exit session_check_shown(const struct round *look, const char *below, struct bytes shown);
 /* Repeats the last round, a dry run, and makes that check. */
-enum cli_exit session_look_again(struct session *session) MUST_USE;
+[[nodiscard]] enum cli_exit session_look_again(struct session *session);
 /* --yes, or a person's answer. It prints no error, so it is for a command that has its own response to a no. */
 bool session_confirms(const struct session *session, const char *question);

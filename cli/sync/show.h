@@ -10,4 +10,4 @@ void show_steps(const struct round *round);
 /* Adds the state of the last round's path to session->summary, and prints the path's warnings. */
 void show_add(struct session *session);
 /* Prints the summary, with remedies. EXIT_FAILED: something is held. */
-enum cli_exit show_summary(struct session *session) MUST_USE;
+[[nodiscard]] enum cli_exit show_summary(struct session *session);

@@ -5,6 +5,6 @@
 #include "cli/sync/session.h"
 
 /* Waits until the unit has started. Without a running systemd, it only prints a hint. */
-enum cli_exit unit_start(struct session *session) MUST_USE;
+[[nodiscard]] enum cli_exit unit_start(struct session *session);
 /* The same, but it also works early in a boot, in a chroot, and on the image of --root. */
-enum cli_exit unit_enable(struct session *session) MUST_USE;
+[[nodiscard]] enum cli_exit unit_enable(struct session *session);

@@ -6,7 +6,7 @@
 #include "client/terminal/invocation.h"
 
 /* Fails if a check could not see the new files. Such a check is worse than none, so a warning is not enough. */
-enum cli_exit warnings_refuse_blind_checks(const struct synced *synced) MUST_USE;
+[[nodiscard]] enum cli_exit warnings_refuse_blind_checks(const struct synced *synced);
 /* Changes nothing, and runs none of the path's commands. */
 void warnings_print(const struct synced *synced, struct arena *arena);
 /* The two warnings that also apply to an image, for etcfs sync import. */

@@ -35,17 +35,17 @@ struct room {
 /* Whether this process runs in a room. */
 bool room_is_around(void);
 /* Finds the mount of the directory, and checks that a room can cover it. */
-enum cli_exit room_find(const char *directory, struct arena *arena, struct room *ret_room) MUST_USE;
+[[nodiscard]] enum cli_exit room_find(const char *directory, struct arena *arena, struct room *ret_room);
 /* Moves this process into the namespace. The tmpfs is empty. */
-enum cli_exit room_enter(struct room *room, struct arena *arena) MUST_USE;
+[[nodiscard]] enum cli_exit room_enter(struct room *room, struct arena *arena);
 /* Once the tmpfs is filled, shows its files in all other mounts of them, and makes the rest of those read-only. */
-enum cli_exit room_cover_binds(const struct room *room, struct arena *arena) MUST_USE;
+[[nodiscard]] enum cli_exit room_cover_binds(const struct room *room, struct arena *arena);
 /* Returns the command's exit status as a shell does, and never 0 after a signal. From then on, the signals that end a
  * program are blocked, so that the user always learns whether the work was saved. */
 int room_run(struct room *room, char *const *program);
 /* Makes the tmpfs read-only. So processes that outlive the command get errors, and do not write in vain. Fails if one
  * is writing, or if the command has not seen the tmpfs until its end. */
-enum cli_exit room_seal(const struct room *room) MUST_USE;
+[[nodiscard]] enum cli_exit room_seal(const struct room *room);
 /* After room_seal(): shows the real directory again. The copy stays available at `path`. */
 void room_leave(const struct room *room);
 /* Ends this process by the signal that it got, if any: a shell then leaves its loop. */

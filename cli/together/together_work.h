@@ -45,9 +45,9 @@ struct work {
 /* Adds a file of the cluster, in the order of ExportResponse. It is lent as long as the work is used. */
 void work_add(struct work *work, const Etcfs__Control__ApplyFile *real);
 /* Writes these files into work->copy. Warns if some names do not fit there. */
-enum cli_exit work_write(struct work *work) MUST_USE;
+[[nodiscard]] enum cli_exit work_write(struct work *work);
 /* After the command: sets work->names. */
-enum cli_exit work_compare(struct work *work) MUST_USE;
+[[nodiscard]] enum cli_exit work_compare(struct work *work);
 /* Whether the original's name is gone, and its directory is not. */
 bool work_is_removed(const struct work *work, const struct work_original *original);
 /* A concealed file that the command has changed, moved or removed, or a directory that lacks names and was moved or
@@ -57,6 +57,7 @@ const struct work_original *work_find_lost(const struct work *work);
  * none. */
 const struct work_name *work_find_stripped(const struct work *work);
 /* The content of a file, or the target of a link. */
-enum cli_exit work_read(const struct work_name *name, struct arena *arena, ProtobufCBinaryData *ret_value) MUST_USE;
+[[nodiscard]] enum cli_exit work_read(const struct work_name *name, struct arena *arena,
+                                      ProtobufCBinaryData *ret_value);
 /* Adds the changes to the request. Fails if one of them is not possible, or if they are too large. */
-enum cli_exit work_request(const struct work *work, Etcfs__Control__AmendRequest *request) MUST_USE;
+[[nodiscard]] enum cli_exit work_request(const struct work *work, Etcfs__Control__AmendRequest *request);

@@ -11,6 +11,7 @@
 #include "cli/undo/revert.h"
 
 /* Whether any version of the file that the undo deals with holds sudo rules, SSH keys or an account. */
-enum cli_exit access_is_held(const struct revert *revert, const struct revert_file *file, bool *ret_is_held) MUST_USE;
+[[nodiscard]] enum cli_exit access_is_held(const struct revert *revert, const struct revert_file *file,
+                                           bool *ret_is_held);
 /* Sets the file's conflict if its history forbids the plan. */
-enum cli_exit access_check(const struct revert *revert, struct revert_file *file) MUST_USE;
+[[nodiscard]] enum cli_exit access_check(const struct revert *revert, struct revert_file *file);

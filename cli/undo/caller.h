@@ -10,8 +10,8 @@ struct undo_caller {
 	const char *name; /* A remote client's user, from its login or its certificate. It can be empty. */
 };
 
-enum cli_exit caller_identify(const struct invocation *invocation, struct arena *arena,
-                              struct undo_caller *ret_caller) MUST_USE;
+[[nodiscard]] enum cli_exit caller_identify(const struct invocation *invocation, struct arena *arena,
+                                            struct undo_caller *ret_caller);
 /* A login user is the same person on every node. Without one, only the node tells administrators apart. */
 bool caller_has_made(const struct undo_caller *caller, const Etcfs__Control__Change *change);
 

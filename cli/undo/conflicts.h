@@ -6,4 +6,4 @@
 
 /* Call this after revert_plan(). If the plan has conflicts, it names the files and their later authors. It then fails,
  * unless a person is there to confirm the rest, and sets `is_partial`. */
-enum cli_exit conflicts_check(struct revert *revert) MUST_USE;
+[[nodiscard]] enum cli_exit conflicts_check(struct revert *revert);

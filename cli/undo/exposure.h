@@ -12,6 +12,6 @@
 #include "cli/undo/revert.h"
 
 /* Sets a conflict if the file's wanted version would break that rule. */
-enum cli_exit exposure_check(const struct revert *revert, struct revert_file *file) MUST_USE;
+[[nodiscard]] enum cli_exit exposure_check(const struct revert *revert, struct revert_file *file);
 /* Whether the plan lets somebody enter this directory who now cannot. */
 bool exposure_opens(const struct revert_file *directory);

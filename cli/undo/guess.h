@@ -6,4 +6,4 @@
 #include "cli/undo/revert.h"
 
 /* If the guess is doubtful, it fails with --yes or if nobody can be asked, and otherwise warns. */
-enum cli_exit guess_check(const struct revert *revert) MUST_USE;
+[[nodiscard]] enum cli_exit guess_check(const struct revert *revert);

@@ -5,7 +5,7 @@
 #include "cli/undo/revert.h"
 
 /* All three versions exist. Sets either the file's wanted version, or its conflict. */
-enum cli_exit merge_file(const struct revert *revert, const struct file_versions *versions,
-                         struct revert_file *file) MUST_USE;
+[[nodiscard]] enum cli_exit merge_file(const struct revert *revert, const struct file_versions *versions,
+                                       struct revert_file *file);
 /* Whether a file with this content holds sudo rules, SSH keys or an account. */
 bool merge_is_access_file(struct bytes key, struct bytes text);

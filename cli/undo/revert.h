@@ -53,7 +53,7 @@ bool revert_may_change(const struct revert *revert, const struct net_file *file)
 /* Whether this is an undo of the whole tree, and the file is a Kubernetes object that it must leave alone. */
 bool revert_leaves_to_kubernetes(const struct revert *revert, const struct net_file *file);
 /* Conflicts are not errors here: they are marked in the files. */
-enum cli_exit revert_plan(struct revert *revert) MUST_USE;
+[[nodiscard]] enum cli_exit revert_plan(struct revert *revert);
 
 static inline bool revert_changes(const struct revert_file *file)
 {
@@ -63,6 +63,6 @@ static inline bool revert_changes(const struct revert_file *file)
 /* Returns NULL if the table does not have the key. */
 struct revert_file *revert_find(const struct revert *revert, struct bytes key);
 /* Reads a version with its details. A directory that exists only through its files counts as absent. */
-enum cli_exit revert_read_version(const struct revert *revert, struct bytes key, int64_t revision,
-                                  struct file_version *ret_version) MUST_USE;
-enum cli_exit revert_load(const struct revert *revert, struct revert_file *file) MUST_USE;
+[[nodiscard]] enum cli_exit revert_read_version(const struct revert *revert, struct bytes key, int64_t revision,
+                                                struct file_version *ret_version);
+[[nodiscard]] enum cli_exit revert_load(const struct revert *revert, struct revert_file *file);

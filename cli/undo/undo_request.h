@@ -5,4 +5,4 @@
 #include "cli/undo/revert.h"
 
 /* The request fails if a file that the plan changes or depends on has changed since the plan's revision. */
-enum cli_exit undo_request_build(const struct revert *revert, Etcfs__Control__ImportRequest *ret_request) MUST_USE;
+[[nodiscard]] enum cli_exit undo_request_build(const struct revert *revert, Etcfs__Control__ImportRequest *ret_request);

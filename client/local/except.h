@@ -15,7 +15,7 @@
 /* The form that is saved and matched: without trailing slashes, and with `top` in place of a leading ".". */
 const char *except_normalize(const char *pattern, const char *top, struct arena *arena);
 /* Refuses syntax of other tools that would silently match nothing. Saved patterns are not checked again. */
-enum err except_check(const char *pattern, struct problem *ret_problem) MUST_USE;
+enum err except_check(const char *pattern, struct problem *ret_problem);
 /* `rest` is the end of the absolute `path`, after the synced directory: "/a/b". It does not allocate. */
 bool except_matches(const char *pattern, const char *path, const char *rest);
 

@@ -32,8 +32,8 @@ struct secrets {
 
 /* Reads the tree that the command names, and the files that the options of this machine's daemon name. Fails if the
  * tree as a whole is a secret. Prints errors. */
-enum cli_exit secrets_learn(const struct invocation *invocation, struct arena *arena,
-                            struct secrets *ret_secrets) MUST_USE;
+[[nodiscard]] enum cli_exit secrets_learn(const struct invocation *invocation, struct arena *arena,
+                                          struct secrets *ret_secrets);
 /* Without a tree: the secrets that this machine keeps in their usual places. */
 struct secrets secrets_of_machine(const struct invocation *invocation, struct arena *arena);
 /* Why the file is left out. NULL: it is not; "": its directory is. In the order of a walk. */

@@ -14,4 +14,4 @@
 /* Returns a warning for each option of the path that looks like a mistake. Each warning says how to correct it. */
 struct setting_list suspect_warnings(const struct synced *synced, struct arena *arena);
 /* For a complete entry that is about to be added. It reads this machine's stored entry to see which values are new. */
-enum err suspect_check(const struct synced *synced, struct problem *ret_problem) MUST_USE;
+enum err suspect_check(const struct synced *synced, struct problem *ret_problem);

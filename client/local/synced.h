@@ -50,7 +50,7 @@ struct synced_list {
 };
 
 /* Everything is in the arena. Fails only if the directory cannot be read. */
-enum err synced_read(struct arena *arena, struct synced_list *ret_list, struct problem *ret_problem) MUST_USE;
+enum err synced_read(struct arena *arena, struct synced_list *ret_list, struct problem *ret_problem);
 /* Reads one file of the list. If it is missing or invalid, the result has a mistake. */
 struct synced synced_read_one(const char *file, struct arena *arena);
 /* The name that its file has in the list. It depends only on the path. */
@@ -58,19 +58,19 @@ const char *synced_file_name(const struct synced *synced, struct arena *arena);
 /* Appends a comma-separated list to its groups. */
 void synced_add_groups(struct synced *synced, const char *groups, struct arena *arena);
 /* Parses "hold" or "cluster". */
-enum err synced_set_conflict(struct synced *synced, const char *word, struct problem *ret_problem) MUST_USE;
+enum err synced_set_conflict(struct synced *synced, const char *word, struct problem *ret_problem);
 /* Whether its values can be saved and used. Sets `file`, `test_timeout_ms`, and `key` if that is NULL. */
-enum err synced_complete(struct synced *synced, struct arena *arena, struct problem *ret_problem) MUST_USE;
+enum err synced_complete(struct synced *synced, struct arena *arena, struct problem *ret_problem);
 /* After that, for etcfs sync add: refuses what is only tolerated in the lists of older releases. */
-enum err synced_check_new(const struct synced *synced, struct problem *ret_problem) MUST_USE;
-enum err synced_write(const struct synced *synced, struct problem *ret_problem) MUST_USE;
+enum err synced_check_new(const struct synced *synced, struct problem *ret_problem);
+enum err synced_write(const struct synced *synced, struct problem *ret_problem);
 
 /* The text of etcfs sync export: the list's entries one after the other, with only the options of etcfs sync add. */
 const char *synced_export(const struct synced_list *list, struct arena *arena);
 const char *synced_export_entry(const struct synced *synced, struct arena *arena);
 /* Parses such a text, and checks all that does not depend on the machine. */
 enum err synced_parse_export(struct bytes text, struct arena *arena, struct synced_list *ret_list,
-                             struct problem *ret_problem) MUST_USE;
+                             struct problem *ret_problem);
 
 /* Keeps the hidden directories of SYNCED_DIRECTORY, with their copies of private files, out of etckeeper's commits. */
 void synced_ignore_private(void);

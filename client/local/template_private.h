@@ -25,4 +25,4 @@ struct template_rendering {
 };
 /* As template_render(). It also returns the machine's short name, and the names and addresses that tags have found. */
 enum err template_render_own(struct bytes source, const struct template_facts *facts, struct arena *arena,
-                             struct template_rendering *ret_rendering, struct problem *ret_problem) MUST_USE;
+                             struct template_rendering *ret_rendering, struct problem *ret_problem);

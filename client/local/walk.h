@@ -25,11 +25,11 @@ typedef enum cli_exit walk_visit(void *argument, const struct walk_file *file);
 
 /* A directory comes before its files. Follows symbolic links only in the path itself (base/path.h). Files that
  * disappear during the walk are left out. Prints errors. */
-enum cli_exit walk_files(const char *path, walk_visit *visit, void *argument) MUST_USE;
+[[nodiscard]] enum cli_exit walk_files(const char *path, walk_visit *visit, void *argument);
 
 /* The same, but if a name cannot be listed or looked up, the walk notifies `skip`, and goes on. */
 typedef void walk_skip(void *argument, const char *path, const char *reason);
-enum cli_exit walk_readable_files(const char *path, walk_visit *visit, walk_skip *skip, void *argument) MUST_USE;
+[[nodiscard]] enum cli_exit walk_readable_files(const char *path, walk_visit *visit, walk_skip *skip, void *argument);
 
 /* Whether a walk from the path would reach a file with this name: it is neither too deep nor too long. */
 bool walk_reaches(const char *path, struct bytes name);

@@ -38,7 +38,7 @@ struct client {
 /* A copy of the invocation whose calls return their errors in the problem and print nothing. */
 struct invocation client_quiet(const struct invocation *invocation, struct problem *problem);
 /* Parses --timeout, and warns once if it has no unit. NULL gives 0. EXIT_USAGE. */
-enum cli_exit client_timeout(const char *text, uint32_t *ret_ms) MUST_USE;
+[[nodiscard]] enum cli_exit client_timeout(const char *text, uint32_t *ret_ms);
 /* Whether the command names its node by a network address. */
 bool client_is_remote(const struct invocation *invocation);
 /* Whether the command would ask this machine's node, but none was ever set up here. */
@@ -46,40 +46,43 @@ bool client_lacks_node(const struct invocation *invocation);
 /* The data directory of the node that the command asks; for a URL, the usual one of this machine. */
 const char *client_data_directory(const struct invocation *invocation, struct arena *arena);
 /* EXIT_NO_CONNECTION, EXIT_USAGE. The invocation is lent until client_close(). */
-enum cli_exit client_open(const struct invocation *invocation, struct arena *arena, struct client *ret_client) MUST_USE;
+[[nodiscard]] enum cli_exit client_open(const struct invocation *invocation, struct arena *arena,
+                                        struct client *ret_client);
 /* The same, but waits for the daemon as long as it takes. */
-enum cli_exit client_open_patiently(const struct invocation *invocation, struct arena *arena,
-                                    struct client *ret_client) MUST_USE;
+[[nodiscard]] enum cli_exit client_open_patiently(const struct invocation *invocation, struct arena *arena,
+                                                  struct client *ret_client);
 /* For services: does not wait for a daemon that restarts, and prints nothing. The problem becomes client.problem. */
-enum cli_exit client_open_at_once(const struct invocation *invocation, struct arena *arena, struct client *ret_client,
-                                  struct problem *ret_problem) MUST_USE;
+[[nodiscard]] enum cli_exit client_open_at_once(const struct invocation *invocation, struct arena *arena,
+                                                struct client *ret_client, struct problem *ret_problem);
 void client_close(struct client *client);
 
 /* Calls a method of the service Node in api/control/control.proto. If the daemon ends before it has read the call, the
  * next daemon gets it. */
-enum cli_exit client_send(struct client *client, const char *method, bool local,
-                          const ProtobufCMessage *request) MUST_USE;
+[[nodiscard]] enum cli_exit client_send(struct client *client, const char *method, bool local,
+                                        const ProtobufCMessage *request);
 /* Reads the response of the next answer into `arena`. patience_ms < 0: waits without limit. ret_response is the address
  * of a pointer to the method's response. */
-enum cli_exit client_receive(struct client *client, int patience_ms, struct arena *arena, void *ret_response) MUST_USE;
+[[nodiscard]] enum cli_exit client_receive(struct client *client, int patience_ms, struct arena *arena,
+                                           void *ret_response);
 
 /* Waits for the next answer, at most that long. True: there is one, or the connection has ended, so client_receive()
  * does not wait. */
-bool client_hears(struct client *client, uint64_t wait_ms) MUST_USE;
+[[nodiscard]] bool client_hears(struct client *client, uint64_t wait_ms);
 
 /* Makes one call, on a connection of its own unless it is a remote read (client/node/kept.h). If the daemon ends
  * without an answer, the next one gets a read again, but never a change. */
-enum cli_exit client_ask(const struct invocation *invocation, const char *method, const ProtobufCMessage *request,
-                         struct arena *arena, void *ret_response) MUST_USE;
+[[nodiscard]] enum cli_exit client_ask(const struct invocation *invocation, const char *method,
+                                       const ProtobufCMessage *request, struct arena *arena, void *ret_response);
 /* The same, but returns the daemon's error, and does not print it. ERR_UNREACHABLE: there was no answer. */
 enum err client_try(const struct invocation *invocation, const char *method, const ProtobufCMessage *request,
-                    struct arena *arena, void *ret_response) MUST_USE;
+                    struct arena *arena, void *ret_response);
 /* As client_ask(), but a conflict with another change is not printed, and sets *ret_conflicts. */
-enum cli_exit client_attempt(const struct invocation *invocation, const char *method, const ProtobufCMessage *request,
-                             struct arena *arena, void *ret_response, bool *ret_conflicts) MUST_USE;
+[[nodiscard]] enum cli_exit client_attempt(const struct invocation *invocation, const char *method,
+                                           const ProtobufCMessage *request, struct arena *arena, void *ret_response,
+                                           bool *ret_conflicts);
 /* As client_ask(), for a change. Prints the response only as JSON. */
-enum cli_exit client_change(const struct invocation *invocation, const char *method, const ProtobufCMessage *request,
-                            struct arena *arena) MUST_USE;
+[[nodiscard]] enum cli_exit client_change(const struct invocation *invocation, const char *method,
+                                          const ProtobufCMessage *request, struct arena *arena);
 
 /* Fails with an explanation if the daemon's release, as its status names it, is too old for this program. */
-enum cli_exit client_check_release(const struct invocation *invocation, const char *release) MUST_USE;
+[[nodiscard]] enum cli_exit client_check_release(const struct invocation *invocation, const char *release);

@@ -7,8 +7,7 @@
 
 /* Reads the URL and the TLS files. Reports the reason on EXIT_USAGE. Borrows from the invocation and the arena. Free
  * it with remote_close(). */
-enum cli_exit endpoint_open(const struct invocation *invocation, const char *endpoint, struct arena *arena,
-                            struct remote *ret_remote) MUST_USE;
+[[nodiscard]] enum cli_exit endpoint_open(const struct invocation *invocation, const char *endpoint,
+                                          struct arena *arena, struct remote *ret_remote);
 /* Closes the stream, and returns ERR_INVALID, if it leads to a local user whom the caller must not trust. */
-enum err endpoint_check_listener(const struct remote *remote, struct stream *stream,
-                                 struct problem *ret_problem) MUST_USE;
+enum err endpoint_check_listener(const struct remote *remote, struct stream *stream, struct problem *ret_problem);

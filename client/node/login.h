@@ -9,7 +9,7 @@
  * a person for a missing password. Reports the reason on EXIT_USAGE, EXIT_FAILED and EXIT_NO_CONNECTION. But if the
  * daemon ends meanwhile, and `lost` is not NULL, it only sets that. Gives up within a second after `timeout_ms`, unless
  * that is 0. */
-enum cli_exit login_token(const struct invocation *invocation, const struct remote *remote, uint32_t timeout_ms,
-                          bool *lost, const char **ret_token) MUST_USE;
+[[nodiscard]] enum cli_exit login_token(const struct invocation *invocation, const struct remote *remote,
+                                        uint32_t timeout_ms, bool *lost, const char **ret_token);
 /* The user who has logged in, or NULL. */
 const char *login_name(void);

@@ -31,7 +31,7 @@ struct setup_node {
 const char *setup_node_text(const struct setup_node *node, struct arena *arena);
 /* The strings are in the arena. ERR_INVALID with the problem, which names the file. */
 enum err setup_node_read(struct bytes text, const char *file, struct arena *arena, struct setup_node *ret_node,
-                         struct problem *ret_problem) MUST_USE;
+                         struct problem *ret_problem);
 
 /* The URL that the other nodes use, or NULL if the options have none. */
 const char *setup_node_url(const struct setup_node *node, struct arena *arena);

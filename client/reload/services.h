@@ -34,7 +34,7 @@ const char *services_path(const char *name, struct arena *arena);
 const char *services_format(const struct local_service *service, struct arena *arena);
 /* ERR_NOT_FOUND: it is not set up. ERR_INVALID: its file is damaged, or another user than root can write it. */
 enum err services_read(const char *name, struct arena *arena, struct local_service *ret_service,
-                       struct problem *ret_problem) MUST_USE;
+                       struct problem *ret_problem);
 /* Prints a warning for each one that cannot be read. */
 struct local_services services_list(struct arena *arena);
 
@@ -42,7 +42,7 @@ struct local_services services_list(struct arena *arena);
 struct shell_result services_check(const char *const *checks, const struct preview *preview, struct arena *arena);
 
 /* Records the digest of the files with which the service starts. */
-enum err services_note_start(const char *name, uint32_t digest) MUST_USE;
+enum err services_note_start(const char *name, uint32_t digest);
 void services_forget_start(const char *name);
 /* False if the running service has started with other files, or if that is unknown. */
 bool services_started_with(const char *name, uint32_t digest);

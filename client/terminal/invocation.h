@@ -69,4 +69,4 @@ enum cli_exit command_flush(void);
 /* Whether the word is a path of a file, and not a key: it begins with a dot or with the mount point. */
 bool command_is_path(const char *word);
 /* Parses a whole number above zero. On EXIT_USAGE, the printed reason names the option. */
-enum cli_exit command_number(const char *option, const char *text, int64_t *ret_number) MUST_USE;
+[[nodiscard]] enum cli_exit command_number(const char *option, const char *text, int64_t *ret_number);

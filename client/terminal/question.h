@@ -20,4 +20,4 @@ bool question_has_person(const struct invocation *invocation);
 /* Whether it does, and nobody can give one, so that question_ask() would refuse. */
 bool question_has_nobody(const struct invocation *invocation);
 /* Returns EXIT_OK if the command may continue. Otherwise it prints why not, and returns EXIT_FAILED. */
-enum cli_exit question_ask(const struct invocation *invocation, const struct question *question) MUST_USE;
+[[nodiscard]] enum cli_exit question_ask(const struct invocation *invocation, const struct question *question);

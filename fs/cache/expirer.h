@@ -39,7 +39,7 @@ struct expirer_options {
 struct expirer;
 struct expirer *expirer_new(const struct expirer_options *options);
 /* Starts the threads and the helper, once the session is served. */
-enum err expirer_start(struct expirer *expirer) MUST_USE;
+enum err expirer_start(struct expirer *expirer);
 /* Ends them, and the helper releases the mount. Call it while the session is still served. */
 void expirer_stop(struct expirer *expirer);
 void expirer_free(struct expirer *expirer);

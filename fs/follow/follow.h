@@ -8,7 +8,7 @@
 void follow_subscribe(struct fs *fs);
 /* Before that, after a crash: follows the changes that the store has and the inode table lacks, from the history.
  * ERR_COMPACTED, ERR_TOO_LARGE (it would keep programs waiting for too long), and the errors of the store. */
-enum err follow_missed(struct fs *fs, struct kv_view *view) MUST_USE;
+enum err follow_missed(struct fs *fs, struct kv_view *view);
 
 /* As kv_observer.changed, with the struct fs as its argument. */
 void follow_change(void *argument, const struct kv_change *change);

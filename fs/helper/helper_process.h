@@ -32,13 +32,13 @@ bool helper_process_sent(struct helper_process *helper, fuse_req_t req);
 
 /* Returns when the helper holds the mount. Meanwhile, other threads must serve a few requests of the kernel. ERR_MOUNT:
  * it failed; logged. ERR_STOPPED. */
-enum err helper_process_start(struct helper_process *helper, const char *mount_point) MUST_USE;
+enum err helper_process_start(struct helper_process *helper, const char *mount_point);
 /* How long to wait after a failure before starting another helper. The time doubles while failures continue. */
 uint64_t helper_process_retry_ms(struct helper_process *helper);
 /* False: helper_process_stop() was called. */
 bool helper_process_sleep(struct helper_process *helper, uint64_t time_ms);
 /* Waits for the answer. ERR_CLOSED: the helper has ended; helper_process_end() tells why. ERR_STOPPED. ERR_TOO_LARGE: a
  * path is too long for one system call. After ERR_STOPPED, each further call is ERR_STOPPED. */
-enum err helper_process_ask(struct helper_process *helper, struct helper_call *call, int *ret_error) MUST_USE;
+enum err helper_process_ask(struct helper_process *helper, struct helper_call *call, int *ret_error);
 /* Kills the helper if it runs, and reaps it. Returns its status, as waitpid(2) does. */
 int helper_process_end(struct helper_process *helper);

@@ -53,4 +53,4 @@ struct ledger_records {
 	size_t count;
 };
 /* Reads the part of a file that follows the preamble. The records are in the arena. ERR_CORRUPT. */
-enum err ledger_read(struct bytes body, struct arena *arena, struct ledger_records *ret_records) MUST_USE;
+enum err ledger_read(struct bytes body, struct arena *arena, struct ledger_records *ret_records);

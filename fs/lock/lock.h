@@ -149,8 +149,7 @@ struct lock_state {
 };
 /* `request` (may be NULL) has the turn. ERR_CORRUPT, ERR_FORMAT_NEWER, ERR_IO. */
 enum err lock_state_read(struct lock_table *table, struct kv_view *view, uint64_t object,
-                         const struct lock_request *request, struct arena *arena,
-                         struct lock_state *ret_state) MUST_USE;
+                         const struct lock_request *request, struct arena *arena, struct lock_state *ret_state);
 /* The owner, or all owners that locked through the handle, are gone. True: one of them had lost its lock. */
 bool lock_holder_remove(struct lock_table *table, uint64_t object, const struct lock_request *request);
 
@@ -175,8 +174,8 @@ enum lock_status lock_status_of_handle(struct lock_table *table, uint64_t object
 /* The lease of this node's locks on the file; 0: it has none. */
 int64_t lock_fence_of(struct fs *fs, struct node *node);
 /* Content staged under a lock may be saved only while the lock is held: adds that guard. GO, LOST, UNREADABLE. */
-enum verdict lock_guard(struct fs *fs, struct kv_view *view, uint64_t object, int64_t fence,
-                        struct plan *plan) MUST_USE;
+[[nodiscard]] enum verdict lock_guard(struct fs *fs, struct kv_view *view, uint64_t object, int64_t fence,
+                                      struct plan *plan);
 
 /* ---- lock_lease.c ---- */
 

@@ -22,6 +22,6 @@ enum {
 /* Mounts the connection of fs->session with these options of mount(2), and answers INIT. Requests that other programs
  * send in the meantime are added to `early`. Returns 0, or an errno, after which the connection is unusable, and
  * fs->replaces_mount says whether there is still a mount to replace. ON_MAIN_THREAD */
-int attach_mount(struct fs *fs, const char *options, struct request_queue *early) MUST_USE;
+[[nodiscard]] int attach_mount(struct fs *fs, const char *options, struct request_queue *early);
 /* Call this first in main(). It returns only if this process is not the child. ON_MAIN_THREAD */
 void attach_main(int argc, char **argv);

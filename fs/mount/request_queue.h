@@ -12,7 +12,7 @@ struct request_queue *request_queue_new(void);
 void request_queue_free(struct request_queue *queue);
 void request_queue_add(struct request_queue *queue, const void *bytes, size_t size);
 /* Moves all requests into the file, one after the other. */
-enum err request_queue_write(struct request_queue *queue, int fd) MUST_USE;
+enum err request_queue_write(struct request_queue *queue, int fd);
 
 /* These two accept NULL as an empty queue. */
 bool request_queue_is_empty(struct request_queue *queue);

@@ -14,8 +14,8 @@ int op_lock_failure(struct fs *fs, const struct handle *handle);
 
 /* Finds the answer of an xattr_call: the fencing token; or for how many milliseconds the lock will surely last,
  * counted from the start of the call. GO, NO_ATTRIBUTE, LOST, WAIT, UNREADABLE. */
-enum verdict op_lock_token(struct call *call, struct kv_view *view) MUST_USE;
-enum verdict op_lock_left(struct call *call, struct kv_view *view) MUST_USE;
+[[nodiscard]] enum verdict op_lock_token(struct call *call, struct kv_view *view);
+[[nodiscard]] enum verdict op_lock_left(struct call *call, struct kv_view *view);
 /* True if the call would read the last state through a locked descriptor. The lock may have passed to a program on
  * another machine, which may have changed the file. */
 bool op_lock_needs_quorum(const struct call *call);

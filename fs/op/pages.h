@@ -9,7 +9,7 @@ struct pages;
 
 struct pages *pages_new(struct fs *fs);
 void pages_free(struct pages *pages);
-enum err pages_start(struct pages *pages) MUST_USE;
+enum err pages_start(struct pages *pages);
 /* If another daemon follows, it gets the waiting requests and all later ones. Otherwise they go on, and the pages
  * stay as they are. */
 void pages_stop(struct pages *pages);

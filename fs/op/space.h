@@ -16,4 +16,4 @@ enum space { SPACE_UNKNOWN, SPACE_FREE, SPACE_FULL };
 
 /* Call it in the `look` of a call, before staging anything. GO, NO_SPACE, UNREADABLE (changes are stopped), WAIT (the
  * call looks again). */
-enum verdict space_check(struct call *call, struct kv_view *view, const struct kv_put *put) MUST_USE;
+[[nodiscard]] enum verdict space_check(struct call *call, struct kv_view *view, const struct kv_put *put);

@@ -16,7 +16,7 @@ enum leftovers_source { LEFTOVERS_OF_HAND_OVER, LEFTOVERS_OF_CRASH };
 /* Call it once fs->handles_given covers all open files of the earlier daemons. */
 struct leftovers *leftovers_new(struct fs *fs, enum leftovers_source source);
 /* False: the process may be running, but cannot be watched. */
-bool leftovers_add_helper(struct fs *fs, pid_t pid) MUST_USE;
+[[nodiscard]] bool leftovers_add_helper(struct fs *fs, pid_t pid);
 
 /* The other functions accept a mount without leftovers. */
 

@@ -13,7 +13,7 @@
 #include "fs/stage/stage.h"
 
 /* For a new struct fs, before its replica starts. Returns NULL, or why the filesystem has to be mounted again. */
-const char *recovery_load(struct fs *fs, const struct crash *crash) MUST_USE;
+[[nodiscard]] const char *recovery_load(struct fs *fs, const struct crash *crash);
 /* Makes the kernel drop all cached attributes, because no table lists them any more. Call it when there is a session,
  * and before the replica acknowledges anything. */
 void recovery_drop_attributes(struct fs *fs);

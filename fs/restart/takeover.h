@@ -29,10 +29,11 @@ struct takeover_problem {
 };
 
 /* Saves a paused mount when the replica has stopped; logged. */
-enum err takeover_write(struct fs *fs, struct fs_takeover *ret_takeover) MUST_USE;
+enum err takeover_write(struct fs *fs, struct fs_takeover *ret_takeover);
 /* Loads the state into a new mount before its replica starts; `revision` is the store's. After a failure, the new mount
  * is unusable. */
-struct takeover_problem takeover_read(struct fs *fs, const struct fs_takeover *takeover, int64_t revision) MUST_USE;
+[[nodiscard]] struct takeover_problem takeover_read(struct fs *fs, const struct fs_takeover *takeover,
+                                                    int64_t revision);
 /* True if there is a takeover, and its mount exists. Sends no request to the mount, which may have no daemon yet. */
 bool takeover_is_of(const struct fs_takeover *takeover, const char *mount_point);
 void takeover_close(struct fs_takeover *takeover);

@@ -22,5 +22,4 @@ enum doubt_of { DOUBT_OF_CONTENT, DOUBT_OF_ATTRIBUTES /* alone */ };
 
 /* ERR_OK: a try was applied. ERR_NOT_FOUND: none was, up to the revision of this view. ERR_COMPACTED: the change log
  * does not reach back that far. ERR_CORRUPT, ERR_IO. */
-enum err doubt_look(const struct doubt *doubt, enum doubt_of of, struct kv_view *view,
-                    const struct kv_record *record) MUST_USE;
+enum err doubt_look(const struct doubt *doubt, enum doubt_of of, struct kv_view *view, const struct kv_record *record);

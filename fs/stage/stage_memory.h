@@ -27,4 +27,4 @@ void stage_trim(struct stage *stage);
 bool stage_has_room(struct stage *stage, enum budget_use use);
 /* Call this before changing the content of call->stage. If the caller has no room, the change is refused like one that
  * does not fit into the store, so that no partial file is saved. GO, NO_SPACE. */
-enum verdict stage_check_memory(struct call *call) MUST_USE;
+[[nodiscard]] enum verdict stage_check_memory(struct call *call);

@@ -22,4 +22,4 @@ void counts_request(struct counts *counts, struct bytes request);
 void counts_answer(struct counts *counts, const struct iovec *parts);
 
 /* For replica_add_metrics(). */
-enum err counts_metrics(void *counts, struct buffer *buffer) MUST_USE;
+enum err counts_metrics(void *counts, struct buffer *buffer);

@@ -29,12 +29,12 @@ struct folder_place {
 	struct bytes beginning;
 };
 /* GO: its node is pinned. ABSENT. */
-enum verdict folder_find(struct fs *fs, struct kv_view *view, const struct folder_place *place, struct arena *arena,
-                         struct node **ret_node) MUST_USE;
+[[nodiscard]] enum verdict folder_find(struct fs *fs, struct kv_view *view, const struct folder_place *place,
+                                       struct arena *arena, struct node **ret_node);
 struct node *folder_make(struct fs *fs, const struct folder_place *place);
 /* DONE, ABSENT, NOT_EMPTY. */
-enum verdict folder_remove(struct fs *fs, struct kv_view *view, const struct folder_place *place,
-                           struct arena *arena) MUST_USE;
+[[nodiscard]] enum verdict folder_remove(struct fs *fs, struct kv_view *view, const struct folder_place *place,
+                                         struct arena *arena);
 
 /* True if the folder shows a child of the directory. Children after `until` do not count; empty: all count. */
 bool folder_holds(struct kv_view *view, struct bytes directory_key, struct bytes beginning, struct bytes until);

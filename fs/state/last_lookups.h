@@ -34,4 +34,4 @@ uint64_t last_lookups_find(struct last_lookups *lookups, int32_t thread, uint64_
 
 /* For the next daemon, which gets the requests that this one has not answered. ERR_CORRUPT. */
 void last_lookups_save(struct last_lookups *lookups, struct buffer *buffer);
-enum err last_lookups_load(struct last_lookups *lookups, struct cursor *cursor) MUST_USE;
+enum err last_lookups_load(struct last_lookups *lookups, struct cursor *cursor);

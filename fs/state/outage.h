@@ -29,4 +29,4 @@ void outage_note_barrier(struct outage *outage, enum err err);
 
 /* For replica_add_status() and replica_add_metrics(). */
 void outage_add_status(void *outage, struct arena *arena, struct replica_status *status);
-enum err outage_metrics(void *outage, struct buffer *buffer) MUST_USE;
+enum err outage_metrics(void *outage, struct buffer *buffer);

@@ -48,4 +48,4 @@ bool history_knows_time(struct history_table *table, int64_t revision, struct by
 struct buffer;
 struct cursor;
 void history_save(struct history_table *table, struct buffer *buffer);
-enum err history_load(struct history_table *table, struct cursor *cursor) MUST_USE;
+enum err history_load(struct history_table *table, struct cursor *cursor);

@@ -27,13 +27,13 @@ uint64_t past_number(const struct past *past, struct bytes key);
 
 /* Memory: the arena. The root of the mount always exists. The value of a file can be gone (kv_record.is_gone).
  * ERR_NOT_FOUND, ERR_COMPACTED, ERR_FUTURE, ERR_CORRUPT, ERR_IO. */
-enum err past_read(const struct past *past, struct bytes key, struct arena *arena, struct object *ret_object) MUST_USE;
+enum err past_read(const struct past *past, struct bytes key, struct arena *arena, struct object *ret_object);
 /* ERR_CORRUPT, ERR_FORMAT_NEWER. */
-enum err past_stat(const struct past *past, const struct object *object, struct stat *ret_stat) MUST_USE;
+enum err past_stat(const struct past *past, const struct object *object, struct stat *ret_stat);
 /* Finds `name` in the directory. Returns the errors of past_read(), and ERR_TOO_LARGE if the name or the key is too
  * long. */
 enum err past_find(const struct past *past, struct bytes directory, const char *name, struct arena *arena,
-                   struct object *ret_object) MUST_USE;
+                   struct object *ret_object);
 
 /* A child of a directory. Children are in the order of their keys. To find the next one, the segment and
  * is_directory are enough. */
@@ -45,7 +45,7 @@ struct past_child {
 };
 /* The first child after (segment, is_directory); ("", false): the first of all. ERR_NOT_FOUND: there are no more. */
 enum err past_next(const struct past *past, struct bytes directory, struct bytes segment, bool is_directory,
-                   struct arena *arena, struct past_child *ret_child) MUST_USE;
+                   struct arena *arena, struct past_child *ret_child);
 
 /* Checks that the folder for segments with this beginning (base/filename.h) has an entry. ERR_NOT_FOUND: it has
  * none. Also returns the errors of past_read(). */
@@ -53,11 +53,11 @@ struct past_folder {
 	struct bytes directory, beginning;
 	struct bytes until; /* a key: entries after it do not count; empty: all count */
 };
-enum err past_enter(const struct past *past, const struct past_folder *in, struct arena *arena) MUST_USE;
+enum err past_enter(const struct past *past, const struct past_folder *in, struct arena *arena);
 
 /* ---- permissions ---- */
 
 /* The caller needs the permission both then and today: for the object itself, and to search each directory above it.
  * If the object no longer exists, or another object has its name, only root and the owner of that time have access.
  * ERR_PERMISSION, and the errors of past_read(). */
-enum err past_permits(const struct past *past, struct bytes key, unsigned want, const struct caller *caller) MUST_USE;
+enum err past_permits(const struct past *past, struct bytes key, unsigned want, const struct caller *caller);

@@ -34,7 +34,7 @@ void watchers_free(struct watchers *watchers);
 /* The mount is older than this process. Call it before the mount is served. */
 void watchers_take_over(struct watchers *watchers);
 /* `device`: of the mount. */
-enum err watchers_start(struct watchers *watchers, dev_t device) MUST_USE;
+enum err watchers_start(struct watchers *watchers, dev_t device);
 
 /* The kernel is told the node's attributes now, for this thread of a program. */
 void watchers_tell(struct watchers *watchers, struct node *node, int32_t thread);

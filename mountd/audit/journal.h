@@ -36,10 +36,10 @@ struct journal {
 };
 
 /* Opens the socket and the file of the place. *ret_revision: where to continue after. 0: at the beginning. */
-enum err journal_open(struct journal *journal, int64_t *ret_revision) MUST_USE;
+enum err journal_open(struct journal *journal, int64_t *ret_revision);
 void journal_close(struct journal *journal);
 /* Sends one entry, and notes the revision. ERR_TIMEOUT: the journal does not read. */
-enum err journal_send(struct journal *journal, struct bytes entry, int64_t revision) MUST_USE;
+enum err journal_send(struct journal *journal, struct bytes entry, int64_t revision);
 
 /* Makes the entry of a line. The buffer needs room for JOURNAL_BYTES_MAX. */
 void journal_write(const struct line *line, struct buffer *buffer);

@@ -15,6 +15,6 @@
  * uncompressed file beside it whose name continues its own, as logrotate names them. 0: there is none, or it is of
  * another cluster. ERR_INVALID: it is no audit log, and stays as it is. ERR_NOT_FOUND, ERR_PERMISSION, ERR_NO_SPACE,
  * ERR_IO. */
-enum err logfile_open(const char *path, uint64_t cluster, int *ret_fd, int64_t *ret_revision) MUST_USE;
+enum err logfile_open(const char *path, uint64_t cluster, int *ret_fd, int64_t *ret_revision);
 /* Appends all lines, or none. */
-enum err logfile_append(int fd, struct bytes lines) MUST_USE;
+enum err logfile_append(int fd, struct bytes lines);

@@ -9,7 +9,7 @@
 #include "base/problem.h"
 
 /* The path is that of an existing directory. ERR_IO: logged. */
-enum err place_note(const char *data_directory, const char *path) MUST_USE;
+enum err place_note(const char *data_directory, const char *path);
 /* The directory `path` has no backups, or does not exist. ERR_OK: it never had any. ERR_NOT_FOUND: it had some, and is
  * on the same disk. ERR_UNREACHABLE with the problem: that disk is not mounted. */
-enum err place_check_empty(const char *data_directory, const char *path, struct problem *ret_problem) MUST_USE;
+enum err place_check_empty(const char *data_directory, const char *path, struct problem *ret_problem);

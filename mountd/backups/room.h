@@ -16,5 +16,4 @@ bool room_has_data(int directory, const char *data_directory);
 int64_t room_spare(int directory, bool has_data);
 /* ERR_NO_SPACE with the problem, but no remedy: a file that grows by `more_bytes` would not leave enough. `path` names
  * the directory in the problem. */
-enum err room_check(int directory, const char *path, bool has_data, uint64_t more_bytes,
-                    struct problem *ret_problem) MUST_USE;
+enum err room_check(int directory, const char *path, bool has_data, uint64_t more_bytes, struct problem *ret_problem);

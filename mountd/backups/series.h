@@ -25,8 +25,7 @@ enum { SERIES_NAME_BYTES_MAX = 128 }; /* the node's name is made plain: base/nam
 /* Returns `name`. `time_s` since 1970. */
 const char *series_name(const struct series *series, int64_t time_s, char name[SERIES_NAME_BYTES_MAX]);
 /* ERR_NOT_FOUND: the file does not belong to the series. */
-enum err series_read_name(const struct series *series, const char *name, int64_t *ret_time_s,
-                          bool *ret_is_partial) MUST_USE;
+enum err series_read_name(const struct series *series, const char *name, int64_t *ret_time_s, bool *ret_is_partial);
 
 /* A recovery gives the cluster a new ID, which is part of each backup's name. Returns whether this is one of the node's
  * own backups from before the last recovery, and that recovery has lost no change. */

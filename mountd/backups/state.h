@@ -24,4 +24,4 @@ struct schedule_now {
 void schedule_state_show(const struct schedule_state *state, const char *directory, const struct schedule_now *now,
                          struct arena *arena, struct replica_status *status);
 enum err schedule_state_measure(const struct schedule_state *state, const struct schedule_now *now,
-                                struct buffer *buffer) MUST_USE;
+                                struct buffer *buffer);

@@ -26,7 +26,7 @@ struct worker *worker_new(uint64_t patience_ms);
 /* ERR_OK: the task has run. In all other cases the argument was taken: it is dropped when the task returns.
  * ERR_TIMEOUT: it hangs. ERR_BUSY: an earlier task still hangs; this one has not run. ERR_STOPPED: see worker_cancel().
  * For one thread at a time. */
-enum err worker_run(struct worker *worker, const struct worker_task *task) MUST_USE;
+enum err worker_run(struct worker *worker, const struct worker_task *task);
 /* Drops the argument on the worker's thread, without waiting. After worker_run() has returned ERR_OK. */
 void worker_drop(struct worker *worker, const struct worker_task *task);
 /* The task shows that it goes on, and sleeps until then, or until nobody waits any more. False: nobody waits for it,

@@ -5,4 +5,4 @@
 #include "mountd/config/config.h"
 
 /* Fills in the cluster's part of the config, in which the name must be set. ERR_INVALID with the problem. */
-enum err cluster_make(struct option_set *set, struct config *config, struct problem *ret_problem) MUST_USE;
+enum err cluster_make(struct option_set *set, struct config *config, struct problem *ret_problem);

@@ -11,6 +11,6 @@
 /* NULL: there is no place for the mark. */
 const char *has_run_path(const struct config *config, struct arena *arena);
 /* ERR_NOT_FOUND, with the problem: the node has run before, has no data, and has no new order to restore or join. */
-enum err has_run_check(const struct config *config, struct problem *ret_problem) MUST_USE;
+enum err has_run_check(const struct config *config, struct problem *ret_problem);
 /* Call it when nothing is in the way of the start any more. A failure is logged. */
 void has_run_record(const struct config *config);

@@ -5,4 +5,4 @@
 #include "mountd/config/config.h"
 
 /* ERR_INVALID with the problem. */
-enum err hosts_make(struct option_set *set, struct config *config, struct problem *ret_problem) MUST_USE;
+enum err hosts_make(struct option_set *set, struct config *config, struct problem *ret_problem);

@@ -5,4 +5,4 @@
 #include "mountd/config/config.h"
 
 /* Sets config->restore. Call it after cluster_make(). ERR_INVALID with the problem. */
-enum err restore_make(struct option_set *set, struct config *config, struct problem *ret_problem) MUST_USE;
+enum err restore_make(struct option_set *set, struct config *config, struct problem *ret_problem);

@@ -32,5 +32,5 @@ bool attributes_permit_same(const struct spot *spot, const struct stat *status, 
 bool attributes_are_as_old(const struct stat *status, const struct attr *attr);
 /* Sets all attributes. Before the call, only root may use the file. */
 enum err attributes_set(const struct spot *spot, const struct attr *attr, struct left_out *left_out,
-                        struct trouble *trouble) MUST_USE;
-enum err attributes_set_times(const struct spot *spot, const struct attr *attr, struct trouble *trouble) MUST_USE;
+                        struct trouble *trouble);
+enum err attributes_set_times(const struct spot *spot, const struct attr *attr, struct trouble *trouble);

@@ -54,7 +54,7 @@ void copy_free(struct copy *copy); /* after replica_stop(); may be NULL */
 bool copy_exists(const char *directory);
 /* DIRECTORY/files as a detached, read-only mount (open_tree(2)), which the caller closes. ERR_NOT_FOUND: there is no
  * copy yet; ERR_MOUNT; logged. */
-enum err copy_open_tree(const char *directory, int *ret_tree) MUST_USE;
+enum err copy_open_tree(const char *directory, int *ret_tree);
 /* Does DIRECTORY/files have this name? */
 bool copy_has(const char *directory, const char *name);
 /* Is a copy of this directory, or one from the default place (mount_shows_copy()), shown at the mount point? The

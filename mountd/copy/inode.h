@@ -19,8 +19,8 @@ bool inode_is(const struct inode_writer *writer, const struct spot *spot, const 
               const struct object *file);
 /* Puts a new file to the spot. It replaces another file, but no directory. If this process may not make a device,
  * the spot stays empty. */
-enum err inode_write(const struct inode_writer *writer, const struct spot *spot, const struct object *file) MUST_USE;
+enum err inode_write(const struct inode_writer *writer, const struct spot *spot, const struct object *file);
 /* Puts another name of an existing file to the spot. ERR_LIMIT: it has too many names. */
-enum err inode_link(const struct inode_writer *writer, const struct spot *from, const struct spot *spot) MUST_USE;
+enum err inode_link(const struct inode_writer *writer, const struct spot *from, const struct spot *spot);
 /* Removes what is at the spot: a file, or a directory with everything in it. */
-enum err inode_remove(const struct spot *spot, struct trouble *trouble) MUST_USE;
+enum err inode_remove(const struct spot *spot, struct trouble *trouble);

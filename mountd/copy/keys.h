@@ -20,8 +20,7 @@ struct keys {
 
 /* Reads the changes from a revision on up to that of the view, as far as they are below the root. ERR_COMPACTED,
  * ERR_LIMIT: compare all files instead. */
-enum err keys_read(struct kv_view *view, struct bytes root, int64_t from, struct arena *arena,
-                   struct keys *ret_keys) MUST_USE;
+enum err keys_read(struct kv_view *view, struct bytes root, int64_t from, struct arena *arena, struct keys *ret_keys);
 
 /* Like keys_read(), but returns only the keys that a file or directory was renamed to, provided that `was_copied`
  * accepts its former key. */
@@ -32,7 +31,7 @@ struct keys_renames {
 	void *argument;
 };
 enum err keys_read_renamed(struct kv_view *view, const struct keys_renames *renames, struct arena *arena,
-                           struct keys *ret_keys) MUST_USE;
+                           struct keys *ret_keys);
 /* Adds a copy of the key to a list in the arena. Call keys_sort() before using the list. */
 void keys_add(struct keys *keys, struct bytes key, struct arena *arena);
 void keys_sort(struct keys *keys);

@@ -38,10 +38,10 @@ struct selection_source {
 
 void selection_fini(struct selection *selection);
 /* Selects anew from all keys. After an error, the selection is unchanged. */
-enum err selection_scan(struct selection *selection, const struct selection_source *source) MUST_USE;
+enum err selection_scan(struct selection *selection, const struct selection_source *source);
 /* Follows the changes of these keys. If that also affects other keys, they are added to the list, in the arena. */
 enum err selection_follow(struct selection *selection, const struct selection_source *source, struct keys *changed,
-                          struct arena *arena) MUST_USE;
+                          struct arena *arena);
 
 /* Whether the copy should have this object, if it is a file. A directory is also needed for what is in it. */
 bool selection_has(const struct selection *selection, struct kv_view *view, const struct object *object);

@@ -45,7 +45,7 @@ struct target {
 
 /* Opens the directory, or makes it, for this process alone. It must belong to root, and have a copy or no files.
  * ERR_NOT_FOUND, ERR_PERMISSION, ERR_EXISTS, ERR_LOCKED, ERR_UNSUPPORTED and others, with the trouble. */
-enum err target_open(struct target *target, const char *path, struct trouble *trouble) MUST_USE;
+enum err target_open(struct target *target, const char *path, struct trouble *trouble);
 void target_close(struct target *target);
 /* Is the open directory still the one at the path, with the trees that the mark is about? */
 bool target_is_there(const struct target *target);
@@ -54,9 +54,9 @@ bool target_is_there(const struct target *target);
 bool target_has_copy(const char *path);
 
 /* files.other, which is made if there is none. The caller closes it. */
-enum err target_open_other(const struct target *target, int *ret_tree, struct trouble *trouble) MUST_USE;
+enum err target_open_other(const struct target *target, int *ret_tree, struct trouble *trouble);
 /* Exchanges the two trees, and makes this durable. Everything in files.other must be durable before. The mark is about
  * the trees after that; their inodes are filled in. */
-enum err target_exchange(struct target *target, const struct target_mark *mark, struct trouble *trouble) MUST_USE;
+enum err target_exchange(struct target *target, const struct target_mark *mark, struct trouble *trouble);
 /* The mark changes, but not the trees. */
-enum err target_pass(struct target *target, const struct target_mark *mark, struct trouble *trouble) MUST_USE;
+enum err target_pass(struct target *target, const struct target_mark *mark, struct trouble *trouble);

@@ -12,6 +12,6 @@ struct trouble {
 };
 
 /* For a failed call on a name in an open directory. Translates errno. */
-enum err trouble_at(struct trouble *trouble, const char *call, int directory, const char *name) MUST_USE;
+enum err trouble_at(struct trouble *trouble, const char *call, int directory, const char *name);
 /* For something else. Returns `err`. */
-enum err trouble_set(struct trouble *trouble, enum err err, const char *text, const char *remedy) MUST_USE;
+enum err trouble_set(struct trouble *trouble, enum err err, const char *text, const char *remedy);

@@ -38,6 +38,6 @@ struct update_options {
 };
 
 /* ERR_STOPPED, ERR_NO_SPACE, ERR_IO and others, with the trouble. */
-enum err update_run(const struct update_options *options, struct left_out *left_out, struct trouble *trouble) MUST_USE;
+enum err update_run(const struct update_options *options, struct left_out *left_out, struct trouble *trouble);
 /* Whether options->tree has anything under the name of this key. No symbolic link is followed. */
 bool update_tree_has(const struct update_options *options, struct bytes key);

@@ -18,7 +18,7 @@ struct old_mount;
 /* Call it between replica_open() and replica_start(). The strings are lent until old_mount_free(). */
 struct old_mount *old_mount_new(const struct old_mount_options *options, struct replica *replica);
 /* Call it once the mount is in place. */
-enum err old_mount_start(struct old_mount *old_mount) MUST_USE;
+enum err old_mount_start(struct old_mount *old_mount);
 /* These two accept NULL. Free it after replica_stop(). */
 void old_mount_stop(struct old_mount *old_mount);
 void old_mount_free(struct old_mount *old_mount);

@@ -10,8 +10,7 @@
 /* Whether the next daemon can start while this node's mount waits for it. ERR_INVALID with the problem. ERR_OK also if
  * nothing is mounted. A node that covers /etc must be able to start after a crash, whatever is mounted now. Does not
  * ask the mount. */
-enum err reliance_check(const struct option_set *set, const struct config *config,
-                        struct problem *ret_problem) MUST_USE;
+enum err reliance_check(const struct option_set *set, const struct config *config, struct problem *ret_problem);
 #define RELIANCE_ETC_REMEDY                                                                                            \
 	"to mount over /etc, leave its files in place and add --copy-to and --reads=local (see docs/mount-etc.md)"
 /* Whether the mount point is /etc itself. */

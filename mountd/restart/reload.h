@@ -21,9 +21,9 @@ enum reload_result {
 
 /* On a full disk, the Raft log may be waiting for space. A daemon that is asked to stop during that wait can only exit,
  * which would lose the mount. ERR_INVALID with the problem. */
-enum err reload_check_room(const struct config *config, struct problem *ret_problem) MUST_USE;
+enum err reload_check_room(const struct config *config, struct problem *ret_problem);
 /* ERR_OK: the next daemon serves, and has kept the mount. Otherwise ERR_INVALID with the problem. */
-enum err reload_request(const struct config *config, pid_t daemon, struct problem *ret_problem) MUST_USE;
+enum err reload_request(const struct config *config, pid_t daemon, struct problem *ret_problem);
 /* Does nothing if no process waits. Never blocks. */
 void reload_answer(const struct config *config, enum reload_result result);
 

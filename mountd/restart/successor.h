@@ -33,7 +33,7 @@ bool successor_refuses(char **argv, unsigned cluster_version, uint64_t limit_ms)
 bool successor_is_checked(void);
 /* For --check: whether this program knows the version of the cluster for which successor_refuses() runs it. ERR_INVALID
  * with the problem. */
-enum err successor_check_version(struct problem *ret_problem) MUST_USE;
+enum err successor_check_version(struct problem *ret_problem);
 /* Returns only after a failure, which is logged. Then the takeover still belongs to the caller. */
 void successor_run(char **argv, struct fs_takeover *takeover);
 /* The same for the program with this descriptor: see mountd/restart/fallback.h. */

@@ -148,10 +148,10 @@ struct feed_server_options {
 /* The options are copied. */
 struct feed_server *feed_server_new(const struct feed_server_options *options);
 /* ERR_ADDRESS_IN_USE, ERR_ADDRESS_INVALID, ERR_PERMISSION, ERR_LIMIT; logged with the remedy. */
-enum err feed_server_listen(struct feed_server *server) MUST_USE;
+enum err feed_server_listen(struct feed_server *server);
 /* Listens on one more URL while the server runs. Call it on the thread that will stop the server. The same errors. */
-enum err feed_server_listen_late(struct feed_server *server, const struct url *url) MUST_USE;
-enum err feed_server_start(struct feed_server *server) MUST_USE;
+enum err feed_server_listen_late(struct feed_server *server, const struct url *url);
+enum err feed_server_start(struct feed_server *server);
 void feed_server_stop(struct feed_server *server); /* no function of the source runs after it */
 void feed_server_free(struct feed_server *server); /* may be NULL */
 /* The source's state has changed. Costs nothing while nobody follows. ON_ANY_THREAD, until feed_server_free() */
@@ -194,7 +194,7 @@ struct feed_client_options {
 
 /* The options are copied. */
 struct feed_client *feed_client_new(const struct feed_client_options *options);
-enum err feed_client_start(struct feed_client *client) MUST_USE;
+enum err feed_client_start(struct feed_client *client);
 void feed_client_stop(struct feed_client *client); /* no function of the sink runs after it */
 void feed_client_free(struct feed_client *client); /* may be NULL */
 /* Sends a copy of the notice to the upstream. False: there is none, or it is congested. ON_ANY_THREAD, until

@@ -77,7 +77,7 @@ void feed_message_introduce(const struct feed_message *message, struct feed_peer
 /* Takes the first frame off the input. The message borrows from the input and the arena. ERR_NOT_FOUND: the frame is
  * not complete yet. ERR_PROTOCOL. */
 enum err feed_message_take(struct bytes *input, size_t body_bytes_max, struct arena *arena,
-                           struct feed_message *ret_message) MUST_USE;
+                           struct feed_message *ret_message);
 
 /* An age that grows: it was `age_ms` at `at_ms`. */
 struct feed_age {

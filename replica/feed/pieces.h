@@ -46,5 +46,5 @@ enum pieces_cost {
 /* Of the next pieces_read(). */
 enum pieces_cost pieces_cost(const struct pieces *pieces, const struct pieces_cursor *cursor);
 /* The errors are those of the source. */
-enum err pieces_read(struct pieces *pieces, struct pieces_cursor *cursor, struct pieces_next *ret_next) MUST_USE;
+enum err pieces_read(struct pieces *pieces, struct pieces_cursor *cursor, struct pieces_next *ret_next);
 void pieces_close(struct pieces *pieces, struct pieces_cursor *cursor);

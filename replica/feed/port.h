@@ -16,9 +16,9 @@ struct feed_port *feed_port_new(struct tls_files *certificate, struct publisher_
 void feed_port_free(struct feed_port *port);
 struct publisher *feed_port_publisher(struct feed_port *port);
 /* As feed_server_listen(). A write to the eventfd ends feed_port_poll(). */
-enum err feed_port_listen(struct feed_port *port, const struct url *urls, size_t count, int wake_fd) MUST_USE;
+enum err feed_port_listen(struct feed_port *port, const struct url *urls, size_t count, int wake_fd);
 /* Afterwards, listens on each address of one more URL that this machine has. One other thread may call it. */
-enum err feed_port_listen_at(struct feed_port *port, const struct url *url) MUST_USE;
+enum err feed_port_listen_at(struct feed_port *port, const struct url *url);
 
 /* Waits for events, at most until due_ms, and handles them. */
 void feed_port_poll(struct feed_port *port, uint64_t due_ms);

@@ -30,7 +30,7 @@ enum feed_reason feed_socket_verify(struct feed_socket *socket, struct tls_conte
 enum feed_reason feed_socket_read(struct feed_socket *socket, size_t *ret_size);
 /* As feed_message_take(). The message is lent until the next call. */
 enum err feed_socket_take(struct feed_socket *socket, size_t body_bytes_max, struct arena *arena,
-                          struct feed_message *ret_message) MUST_USE;
+                          struct feed_message *ret_message);
 /* Returns how many bytes it took. Errors are left to the next read, which may find the reason first. */
 size_t feed_socket_write(struct feed_socket *socket, struct bytes bytes);
 /* If so, write again when the descriptor is writable, even without bytes. */

@@ -10,5 +10,4 @@
 #include "replica/replica.h"
 
 /* status: of this replica. ERR_TOO_LARGE. ON_ANY_THREAD */
-enum err member_metrics_write(struct replica *replica, const struct replica_status *status,
-                              struct buffer *buffer) MUST_USE;
+enum err member_metrics_write(struct replica *replica, const struct replica_status *status, struct buffer *buffer);

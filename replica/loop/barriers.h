@@ -26,9 +26,9 @@ struct barriers_waiter {
 	bool needs_quorum; /* A lease is not enough. */
 };
 /* Waits for the next round. ERR_BUSY, ERR_STOPPED. ON_ANY_THREAD */
-enum err barriers_add(struct barriers *barriers, const struct barriers_waiter *waiter) MUST_USE;
+enum err barriers_add(struct barriers *barriers, const struct barriers_waiter *waiter);
 /* Waits only for applied >= index. The caller then calls barriers_applied() once. ON_ANY_THREAD */
-enum err barriers_add_at(struct barriers *barriers, const struct barriers_waiter *waiter, uint64_t index) MUST_USE;
+enum err barriers_add_at(struct barriers *barriers, const struct barriers_waiter *waiter, uint64_t index);
 
 /* ---- by the raft role ---- */
 

@@ -29,5 +29,4 @@ struct configuration {
 	size_t fact_count;
 };
 /* Everything is allocated in the arena. ERR_CORRUPT. */
-enum err configuration_decode(struct bytes payload, struct arena *arena,
-                              struct configuration *ret_configuration) MUST_USE;
+enum err configuration_decode(struct bytes payload, struct arena *arena, struct configuration *ret_configuration);

@@ -38,4 +38,4 @@ struct decision_question {
 void decision_make(const struct decision_question *question, struct decision *ret_decision);
 
 /* ERR_INVALID: the request is not a valid change. Check it before it is sent anywhere. */
-enum err decision_check(const struct replica_change *change) MUST_USE;
+enum err decision_check(const struct replica_change *change);

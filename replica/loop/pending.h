@@ -38,7 +38,7 @@ void pending_free(struct pending *pending); /* nothing is pending */
 /* Gives the command a sequence, and queues it. It gets the session now, or once there is one. ERR_BUSY, ERR_STOPPED,
  * ERR_TOO_LARGE. ON_ANY_THREAD */
 enum err pending_add(struct pending *pending, const struct kv_command *command, uint64_t deadline_ns,
-                     replica_proposed done, void *argument) MUST_USE;
+                     replica_proposed done, void *argument);
 
 /* ---- the session ---- */
 

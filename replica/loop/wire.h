@@ -13,4 +13,4 @@
 Peer__Raft *wire_from_message(const struct raft_message *message, const struct entry *entries, struct arena *arena);
 /* *ret_message borrows from `raft` and the arena. ERR_PROTOCOL: not a valid message. */
 enum err wire_to_message(const Peer__Raft *raft, uint64_t from, uint64_t to, struct arena *arena,
-                         struct raft_message *ret_message) MUST_USE;
+                         struct raft_message *ret_message);

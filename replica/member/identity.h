@@ -43,30 +43,28 @@ struct identity {
 
 /* Creates the directory if needed, and locks it for this process. ERR_LOCKED (logged with the pid), ERR_PERMISSION,
  * ERR_IO. *ret_lock: an open file; close it to unlock. */
-enum err identity_lock(const char *data_directory, int *ret_lock) MUST_USE;
+enum err identity_lock(const char *data_directory, int *ret_lock);
 
 /* Logs that the member of this directory was removed from its cluster, with the remedy. */
 void identity_say_removed(const char *data_directory, const struct identity *identity);
 
 /* Derives the identity from the options alone. ERR_INVALID: no members, too many, a duplicate name or URL, or this node
  * is not among them. */
-enum err identity_derive(const struct replica_options *options, struct arena *arena,
-                         struct identity *ret_identity) MUST_USE;
+enum err identity_derive(const struct replica_options *options, struct arena *arena, struct identity *ret_identity);
 
 /* Reads the file; everything is allocated in the arena. ERR_NOT_FOUND: no identity and no other data: a new directory.
  * ERR_DAMAGED: only the identity is missing. ERR_FORMAT_NEWER, ERR_CORRUPT, ERR_PERMISSION, ERR_IO. Logged, except
  * ERR_NOT_FOUND. */
-enum err identity_load(const char *data_directory, struct arena *arena, struct identity *ret_identity) MUST_USE;
-enum err identity_save(const char *data_directory, const struct identity *identity) MUST_USE;
+enum err identity_load(const char *data_directory, struct arena *arena, struct identity *ret_identity);
+enum err identity_save(const char *data_directory, const struct identity *identity);
 /* Decodes the content of the file. ERR_CORRUPT, ERR_FORMAT_NEWER. */
-enum err identity_decode(struct bytes content, struct arena *arena, struct identity *ret_identity) MUST_USE;
+enum err identity_decode(struct bytes content, struct arena *arena, struct identity *ret_identity);
 struct buffer;
 void identity_encode(const struct identity *identity, struct buffer *buffer);
 
 /* Checks that the options fit the stored identity. If the options name no cluster (a joiner's second start), `derived`
  * has one member. ERR_WRONG_MEMBER, ERR_WRONG_CLUSTER, ERR_REMOVED; logged with the remedy. */
-enum err identity_check(const char *data_directory, const struct identity *stored,
-                        const struct identity *derived) MUST_USE;
+enum err identity_check(const char *data_directory, const struct identity *stored, const struct identity *derived);
 
 /* True if the cluster began with a backup: then its id is random, and not derived from the initial members. */
 bool identity_is_restored(const struct identity *identity);

@@ -33,15 +33,14 @@ enum {
  * ERR_INVALID: refused for good. ERR_PROTOCOL: no etcfs answers there. ERR_ADDRESS_INVALID. ERR_TOO_LARGE.
  * ERR_CANCELED: options->give_up ended it. ERR_IO, ERR_NO_SPACE, ERR_PERMISSION: for the claim. Logged with the
  * remedy. */
-enum err join_cluster(const struct replica_options *options, struct arena *arena,
-                      struct identity *ret_identity) MUST_USE;
+enum err join_cluster(const struct replica_options *options, struct arena *arena, struct identity *ret_identity);
 /* A directory with an unfinished join must not begin a cluster of its own. ERR_INVALID: it has one; logged with the
  * remedy. */
-enum err join_check_none(const char *data_directory) MUST_USE;
+enum err join_check_none(const char *data_directory);
 /* Removes the claim after the node has joined. */
-enum err join_forget_claim(const char *data_directory) MUST_USE;
+enum err join_forget_claim(const char *data_directory);
 
 /* Decodes the content of the claim's file. ERR_CORRUPT. */
-enum err join_claim_decode(struct bytes content, uint64_t *ret_claim) MUST_USE;
+enum err join_claim_decode(struct bytes content, uint64_t *ret_claim);
 struct buffer;
 void join_claim_encode(uint64_t claim, struct buffer *buffer);

@@ -24,18 +24,18 @@ struct known_peer_list {
 
 /* Reads DATA/peers. Without the file, none is known. ERR_CORRUPT, ERR_FORMAT_NEWER, ERR_PERMISSION, ERR_IO; logged with
  * the remedy. */
-enum err known_peers_open(const char *data_directory, struct known_peers **ret_known) MUST_USE;
+enum err known_peers_open(const char *data_directory, struct known_peers **ret_known);
 void known_peers_close(struct known_peers *known);
 
 /* The directory of that peer; 0: unknown. ON_ANY_THREAD */
 uint64_t known_peers_find(struct known_peers *known, uint64_t peer);
 /* Durable when it returns ERR_OK. ERR_EXISTS: the peer has another directory. ERR_LIMIT, ERR_IO, ERR_NO_SPACE. Logged,
  * except ERR_EXISTS. ON_ANY_THREAD */
-enum err known_peers_note(struct known_peers *known, uint64_t peer, uint64_t directory) MUST_USE;
+enum err known_peers_note(struct known_peers *known, uint64_t peer, uint64_t directory);
 /* The peer was removed from the cluster: frees its place. ON_ANY_THREAD */
 void known_peers_forget(struct known_peers *known, uint64_t peer);
 
 /* Decodes the content of the file. ERR_CORRUPT, ERR_FORMAT_NEWER. */
-enum err known_peers_decode(struct bytes content, struct known_peer_list *ret_list) MUST_USE;
+enum err known_peers_decode(struct bytes content, struct known_peer_list *ret_list);
 struct buffer;
 void known_peers_encode(const struct known_peer_list *list, struct buffer *buffer);

@@ -17,6 +17,6 @@ struct observer_file {
 };
 
 /* ERR_NOT_FOUND: a new directory. Logged: ERR_WRONG_MEMBER (it is a member's), ERR_CORRUPT, ERR_PERMISSION, ERR_IO. */
-enum err observer_file_load(const char *data_directory, struct observer_file *ret_file) MUST_USE;
-enum err observer_file_create(const char *data_directory, struct observer_file *ret_file) MUST_USE;
+enum err observer_file_load(const char *data_directory, struct observer_file *ret_file);
+enum err observer_file_create(const char *data_directory, struct observer_file *ret_file);
 void observer_file_set_time(const char *data_directory, int64_t current_ns);

@@ -35,12 +35,12 @@ struct twin_note {
 };
 
 /* ERR_NOT_FOUND: there is no file. ERR_CORRUPT, ERR_PERMISSION, ERR_IO. Logged, except ERR_NOT_FOUND. */
-enum err twin_load(const char *data_directory, struct twin_note *ret_note) MUST_USE;
-enum err twin_save(const char *data_directory, const struct twin_note *note) MUST_USE; /* errors are logged */
-enum err twin_forget(const char *data_directory) MUST_USE;
+enum err twin_load(const char *data_directory, struct twin_note *ret_note);
+enum err twin_save(const char *data_directory, const struct twin_note *note); /* errors are logged */
+enum err twin_forget(const char *data_directory);
 
 /* Decodes the content of the file. ERR_CORRUPT. */
-enum err twin_decode(struct bytes content, struct twin_note *ret_note) MUST_USE;
+enum err twin_decode(struct bytes content, struct twin_note *ret_note);
 struct buffer;
 void twin_encode(const struct twin_note *note, struct buffer *buffer);
 

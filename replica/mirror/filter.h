@@ -25,6 +25,6 @@ struct kv_record filter_above(const struct filter *filter, const struct kv_recor
 /* Makes the result of kv_changes_event() the event for the observer, with its record. ERR_NOT_FOUND: it gets none.
  * ERR_COMPACTED: the value is gone. */
 enum err filter_event(const struct filter *filter, struct kv_changes *changes, struct arena *arena,
-                      struct kv_event *event) MUST_USE;
+                      struct kv_event *event);
 /* Rule 5. `inside_count`: of its events that fall under rule 1. */
 struct kv_change filter_change(const struct filter *filter, const struct kv_change *change, size_t inside_count);

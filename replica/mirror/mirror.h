@@ -29,8 +29,8 @@ struct transfer_request {
 	struct timeline_moments timeline;
 	bool is_from_mirror; /* `kv` is a relay's store */
 };
-enum err transfer_open(const struct transfer_request *request, void **ret_transfer) MUST_USE;
-enum err transfer_read(void *transfer, struct buffer *buffer, struct feed_piece *ret_piece) MUST_USE;
+enum err transfer_open(const struct transfer_request *request, void **ret_transfer);
+enum err transfer_read(void *transfer, struct buffer *buffer, struct feed_piece *ret_piece);
 void transfer_close(void *transfer);
 
 /* ---- as in struct feed_sink; on the apply role ---- */
@@ -44,7 +44,7 @@ struct feed_position mirror_position(const struct mirror *mirror);
 uint64_t mirror_cluster_of(struct kv_view *view);
 /* ERR_PROTOCOL, or an error of the disk. The transfer is forgotten then, and after damage the next one is a
  * snapshot. */
-enum err mirror_take(struct mirror *mirror, struct bytes piece) MUST_USE;
+enum err mirror_take(struct mirror *mirror, struct bytes piece);
 void mirror_forget_transfer(struct mirror *mirror);
 /* Call it after a piece, with the free space of the disk. True: the history is about to fill the disk, so the position
  * now asks for a snapshot, which has no history. The caller must reconnect. */

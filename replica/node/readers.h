@@ -76,4 +76,4 @@ void reader_status_trim(Peer__Status *status);
  * publishes its own client URLs. `members`: those in the applied state. The result is in the arena. ERR_PERMISSION: it
  * is any other command. */
 enum err reader_command(uint64_t member, struct bytes sent, const struct kv_member_list *members, struct arena *arena,
-                        struct bytes *ret_command) MUST_USE;
+                        struct bytes *ret_command);

@@ -22,11 +22,11 @@ enum {
 };
 
 /* Appends one frame. ERR_TOO_LARGE: it exceeds the limit of a frame or of the buffer; the buffer is unchanged. */
-enum err frame_pack(const Peer__Envelope *envelope, struct buffer *buffer) MUST_USE;
+enum err frame_pack(const Peer__Envelope *envelope, struct buffer *buffer);
 
 /* The body of the first frame in `input`, borrowed. *ret_size: size of the whole frame. ERR_NOT_FOUND: more bytes are
  * needed, *ret_size in all as far as that is known. ERR_PROTOCOL: too long, or a wrong checksum. */
-enum err frame_split(struct bytes input, struct bytes *ret_body, size_t *ret_size) MUST_USE;
+enum err frame_split(struct bytes input, struct bytes *ret_body, size_t *ret_size);
 
 /* Everything in *ret_envelope is allocated in the arena. ERR_PROTOCOL: not an envelope, or one without a body. */
-enum err frame_unpack(struct bytes body, struct arena *arena, Peer__Envelope **ret_envelope) MUST_USE;
+enum err frame_unpack(struct bytes body, struct arena *arena, Peer__Envelope **ret_envelope);

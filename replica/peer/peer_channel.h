@@ -52,7 +52,7 @@ bool peer_channel_sent(struct peer_channel *channel, struct outbox *outbox, size
 
 /* Takes sealed bytes, and appends the clear text, at most TLS_READ_BYTES_MAX. ERR_PROTOCOL: TLS has failed.
  * ERR_CLOSED. */
-enum err peer_channel_receive(struct peer_channel *channel, struct bytes sealed, struct buffer *clear) MUST_USE;
+enum err peer_channel_receive(struct peer_channel *channel, struct bytes sealed, struct buffer *clear);
 
 /* Why the session has failed. NULL: it has not. */
 const struct refusal *peer_channel_refusal(struct peer_channel *channel);

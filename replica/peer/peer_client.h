@@ -30,7 +30,7 @@ void peer_client_free(struct peer_client *client);
 /* The envelope of the answer is in the arena. ERR_UNREACHABLE, ERR_CLOSED: no answer, or the caller gave up;
  * peer_client_why() says more. ERR_PROTOCOL: the answer is no envelope. ERR_ADDRESS_INVALID. Not logged. */
 enum err peer_client_ask(struct peer_client *client, const char *url, struct bytes frame, struct arena *arena,
-                         Peer__Envelope **ret_answer) MUST_USE;
+                         Peer__Envelope **ret_answer);
 /* Whether it asks there over TLS. */
 bool peer_client_uses_tls(const struct peer_client *client, const char *url);
 const char *peer_client_why(const struct peer_client *client);               /* or ""; lent until the next call */

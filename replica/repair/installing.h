@@ -10,8 +10,8 @@
 #include "base/err.h"
 
 /* Call it before a snapshot at (index, term) is installed. */
-enum err installing_note(const char *data_directory, uint64_t index, uint64_t term) MUST_USE;
+enum err installing_note(const char *data_directory, uint64_t index, uint64_t term);
 /* ERR_NOT_FOUND: no installation was under way. ERR_CORRUPT: the note is damaged. ERR_IO, ERR_PERMISSION. */
-enum err installing_read(const char *data_directory, uint64_t *ret_index, uint64_t *ret_term) MUST_USE;
+enum err installing_read(const char *data_directory, uint64_t *ret_index, uint64_t *ret_term);
 /* Call it after the log is emptied. */
-enum err installing_forget(const char *data_directory) MUST_USE;
+enum err installing_forget(const char *data_directory);

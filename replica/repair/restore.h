@@ -22,9 +22,9 @@
 /* Steps 1 to 3. The data directory is locked and has no identity. Fills in the ids; the caller saves the identity.
  * ERR_INVALID: the backup cannot be used. ERR_FORMAT_NEWER, ERR_NOT_FOUND, ERR_PERMISSION, ERR_UNREACHABLE, ERR_IO,
  * ERR_NO_SPACE; ERR_CANCELED: options->give_up ended it. Logged with the remedy. Nothing is left behind. */
-enum err restore_begin(const struct replica_options *options, struct identity *identity) MUST_USE;
+enum err restore_begin(const struct replica_options *options, struct identity *identity);
 /* Step 5, if it is missing. Call it when there is an identity. */
-enum err restore_finish(const char *data_directory) MUST_USE;
+enum err restore_finish(const char *data_directory);
 /* A directory with an unfinished restore must not begin an empty cluster. ERR_INVALID: it has one; logged with the
  * remedy. */
-enum err restore_check_none(const char *data_directory) MUST_USE;
+enum err restore_check_none(const char *data_directory);

@@ -15,8 +15,7 @@ void offers_set_give_up(struct offers *offers, bool (*give_up)(void *argument), 
 void offers_free(struct offers *offers); /* removes its snapshots */
 
 /* Makes a snapshot, and reads all of it for the checksums. *ret_snapshot uses memory of the arena. ERR_CANCELED. */
-enum err offers_make(struct offers *offers, uint64_t now_ns, struct arena *arena,
-                     struct store_snapshot *ret_snapshot) MUST_USE;
+enum err offers_make(struct offers *offers, uint64_t now_ns, struct arena *arena, struct store_snapshot *ret_snapshot);
 /* The files of the snapshot at (index, term). No files: it does not exist. In the arena. */
 Peer__SnapshotOffer *offers_describe(struct offers *offers, uint64_t now_ns, const Peer__SnapshotAsk *ask,
                                      struct arena *arena);
@@ -25,6 +24,6 @@ Peer__Chunk *offers_read(struct offers *offers, uint64_t now_ns, const Peer__Chu
 bool offers_has(struct offers *offers, uint64_t index, uint64_t term);
 /* A member fetched this snapshot and found it broken: drops it. ERR_CORRUPT: this node's state is damaged. ERR_OK: it
  * is not, or that cannot be checked any more. ERR_CANCELED. */
-enum err offers_refuted(struct offers *offers, uint64_t index, uint64_t term) MUST_USE;
+enum err offers_refuted(struct offers *offers, uint64_t index, uint64_t term);
 /* Removes snapshots that nobody has requested for SNAPSHOT_KEEP_MS. */
 void offers_review(struct offers *offers, uint64_t now_ns);

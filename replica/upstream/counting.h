@@ -107,4 +107,4 @@ void counting_heard_answers(struct replica *replica, const struct feed_peer *sen
 void counting_send_answers(struct replica *replica);
 
 /* ---- counting_metrics.c ---- */
-enum err counting_metrics(const struct replica_status *status, struct buffer *buffer) MUST_USE;
+enum err counting_metrics(const struct replica_status *status, struct buffer *buffer);

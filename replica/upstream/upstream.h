@@ -22,11 +22,11 @@ struct upstream {
 struct feed_peer upstream_self(struct replica *replica);
 
 /* As the functions of replica/replica.h. */
-enum err upstream_open(struct replica *replica) MUST_USE;
-enum err upstream_start(struct replica *replica) MUST_USE;
+enum err upstream_open(struct replica *replica);
+enum err upstream_start(struct replica *replica);
 void upstream_stop(struct replica *replica);
 void upstream_close(struct replica *replica);
-enum err upstream_metrics(struct replica *replica, struct buffer *buffer) MUST_USE;
+enum err upstream_metrics(struct replica *replica, struct buffer *buffer);
 
 /* By a member's keeper. */
 void upstream_review(struct replica *replica, uint64_t now_ns);

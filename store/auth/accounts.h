@@ -8,8 +8,8 @@
 #include "store/mvcc/batch.h"
 
 /* Checks a command before it is proposed: ERR_UNSUPPORTED, ERR_TOO_LARGE. */
-enum err accounts_admit(const struct state *state, const struct kv_users_command *command) MUST_USE;
+enum err accounts_admit(const struct state *state, const struct kv_users_command *command);
 /* Applies a command. Its caller was judged. *ret_changed: rows were written. Errors: see enum kv_users_change. */
-enum err accounts_apply(struct batch *batch, const struct kv_users_command *command, bool *ret_changed) MUST_USE;
+enum err accounts_apply(struct batch *batch, const struct kv_users_command *command, bool *ret_changed);
 
 bool user_has_role(const struct kv_user *user, struct bytes role);

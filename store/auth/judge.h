@@ -42,7 +42,7 @@ const struct caller *judge_caller(const struct state *state, const struct caller
 void judge_init(struct judge *judge, const struct kv_law *law, const struct caller *caller, struct kv_sight sight,
                 struct arena *arena);
 /* For reads of a view. */
-struct judge view_judge(struct kv_view *view, const struct caller *caller, struct arena *arena) MUST_USE;
+[[nodiscard]] struct judge view_judge(struct kv_view *view, const struct caller *caller, struct arena *arena);
 static inline bool judge_sits(const struct judge *judge)
 {
 	return judge->caller != NULL;
@@ -57,21 +57,21 @@ static inline bool record_is_present(const struct kv_record *then, const struct 
 /* ERR_PERMISSION. The key was found in a range that begins at `start`. As on the mount, this needs the permission to
  * read all directories whose names the range reveals: those that `start` does not name. The refusal names the first
  * closed directory, and so nothing in it. */
-enum err judge_list(struct judge *judge, struct bytes start, struct bytes key) MUST_USE;
+enum err judge_list(struct judge *judge, struct bytes start, struct bytes key);
 /* The same for a key of the past: the directories must also have allowed it then. */
-enum err judge_list_at(struct judge *judge, struct judge_past past, struct bytes start, struct bytes key) MUST_USE;
+enum err judge_list_at(struct judge *judge, struct judge_past past, struct bytes start, struct bytes key);
 /* ERR_PERMISSION. Also a range without keys tells names, because these are free. So this needs the permission to read
  * the directories in which the range begins and ends. */
-enum err judge_range(struct judge *judge, const struct kv_range *range) MUST_USE;
-enum err judge_range_at(struct judge *judge, struct judge_past past, const struct kv_range *range) MUST_USE;
+enum err judge_range(struct judge *judge, const struct kv_range *range);
+enum err judge_range_at(struct judge *judge, struct judge_past past, const struct kv_range *range);
 /* The same for the refusal of a key that the caller did not name. */
 void judge_conceal(struct judge *judge);
 /* ERR_PERMISSION. `record` is the key's; NULL: there is none. */
-enum err judge_read(struct judge *judge, struct bytes key, const struct kv_record *record) MUST_USE;
+enum err judge_read(struct judge *judge, struct bytes key, const struct kv_record *record);
 /* ERR_PERMISSION. Without permission for the directory, then and now, nobody learns that a key did not exist. */
-enum err judge_absence(struct judge *judge, struct judge_past past, struct bytes key) MUST_USE;
+enum err judge_absence(struct judge *judge, struct judge_past past, struct bytes key);
 /* Like judge_read(), for a record of an older revision. `now` is the present one of its key; NULL: there is none. */
 enum err judge_recall(struct judge *judge, struct judge_past past, const struct kv_record *then,
-                      const struct kv_record *now) MUST_USE;
-enum err judge_write(struct judge *judge, struct bytes key, const struct kv_record *record) MUST_USE;
-enum err judge_remove(struct judge *judge, const struct kv_record *record) MUST_USE;
+                      const struct kv_record *now);
+enum err judge_write(struct judge *judge, struct bytes key, const struct kv_record *record);
+enum err judge_remove(struct judge *judge, const struct kv_record *record);

@@ -21,10 +21,9 @@ struct rights {
 bool roles_count(const struct state *state, const struct caller *caller);
 
 /* Reads the roles. An unknown user has no rights, and that is no error. ERR_CORRUPT, ERR_IO. */
-enum err rights_read(struct kv_view *view, const struct caller *caller, struct arena *arena,
-                     struct rights *ret_rights) MUST_USE;
+enum err rights_read(struct kv_view *view, const struct caller *caller, struct arena *arena, struct rights *ret_rights);
 /* ERR_NO_USER, ERR_PERMISSION. */
-enum err rights_allow(const struct rights *rights, const struct kv_grant *wanted) MUST_USE;
+enum err rights_allow(const struct rights *rights, const struct kv_grant *wanted);
 
 /* A request under review. */
 struct review {
@@ -35,9 +34,9 @@ struct review {
 	struct bytes refused; /* the start of the range that was refused; empty: the caller did not name it */
 };
 /* ERR_NO_USER, ERR_PERMISSION, ERR_CORRUPT, ERR_IO. */
-enum err review_txn(struct review *review, const struct kv_txn *txn) MUST_USE;
+enum err review_txn(struct review *review, const struct kv_txn *txn);
 /* A caller that ends a lease, or attaches keys to it, must be allowed to write all keys that it has. */
-enum err review_lease(struct review *review, int64_t lease) MUST_USE;
+enum err review_lease(struct review *review, int64_t lease);
 
 /* The rights by the state between two commands. Valid until the batch is reset. ERR_CORRUPT: the batch has failed. */
-enum err batch_rights(struct batch *batch, const struct caller *caller, const struct rights **ret_rights) MUST_USE;
+enum err batch_rights(struct batch *batch, const struct caller *caller, const struct rights **ret_rights);

@@ -23,7 +23,7 @@ struct backup {
 
 /* backup_open(), with another name in the problems. */
 enum err backup_open_as(const char *name, const char *path, struct bytes passphrase, struct backup **ret_backup,
-                        struct problem *ret_problem) MUST_USE;
+                        struct problem *ret_problem);
 
 /* Puts the name of the file before the problem, and returns the error. */
-enum err backup_problem(const char *path, enum err err, struct problem *problem) MUST_USE;
+enum err backup_problem(const char *path, enum err err, struct problem *problem);

@@ -53,7 +53,7 @@ enum database_mode { DATABASE_EXISTING, DATABASE_CREATE, DATABASE_READ_ONLY };
 
 /* Returns one reference. ERR_CORRUPT, ERR_LOCKED, ERR_PERMISSION, ERR_NO_SPACE, ERR_IO: logged. */
 enum err database_open(const char *path, enum database_mode mode, const struct database_memory *memory,
-                       struct database **ret_database) MUST_USE;
+                       struct database **ret_database);
 void database_ref(struct database *database);
 /* The last one flushes and closes the database. */
 void database_unref(struct database *database);
@@ -61,12 +61,12 @@ void database_unref(struct database *database);
 /* ERR_CORRUPT, which is logged: a compaction has found a damaged block, and RocksDB writes nothing any more. Any other
  * failure ends the process, unless the database is unfinished: ERR_NO_SPACE, ERR_IO. Waits for a flush only if memory
  * has several times more data than it should. ON_ANY_THREAD */
-enum err database_write(struct database *database, rocksdb_writebatch_t *batch) MUST_USE;
+enum err database_write(struct database *database, rocksdb_writebatch_t *batch);
 /* The free space that a mirror needs for this batch. With less, database_write() writes nothing, and returns
  * ERR_NO_SPACE without logging it. */
 uint64_t database_needed_bytes(struct database *database, rocksdb_writebatch_t *batch);
 /* Of a mirror: makes the writes so far durable. Fails as database_write(). */
-enum err database_sync(struct database *database) MUST_USE;
+enum err database_sync(struct database *database);
 /* Is a flush due? */
 bool database_is_full(const struct database *database);
 /* The room for a flush, and then for rewriting one table. */
@@ -77,7 +77,7 @@ uint64_t database_work_bytes(struct database *database);
 bool database_flush(struct database *database);
 /* Copies the database by hard links into a directory that does not exist yet. The copy has the state of some moment
  * during the call. ERR_NO_SPACE: logged. ON_ANY_THREAD */
-enum err database_checkpoint(struct database *database, const char *directory) MUST_USE;
+enum err database_checkpoint(struct database *database, const char *directory);
 
 /* RocksDB numbers all writes. The newest number, and the oldest that a view can still read at. */
 uint64_t database_sequence(struct database *database);
@@ -99,9 +99,9 @@ bool database_rewrite(struct database *database, enum family family, struct byte
 
 /* The value is in the arena. ERR_NOT_FOUND; ERR_CORRUPT, ERR_IO: logged. */
 enum err database_get(struct database *database, const rocksdb_readoptions_t *reads, enum family family,
-                      struct bytes key, struct arena *arena, struct bytes *ret_value) MUST_USE;
+                      struct bytes key, struct arena *arena, struct bytes *ret_value);
 /* The state row in the files, without what is only in memory. ERR_NOT_FOUND. */
-enum err database_get_flushed(struct database *database, struct arena *arena, struct bytes *ret_value) MUST_USE;
+enum err database_get_flushed(struct database *database, struct arena *arena, struct bytes *ret_value);
 
 /* Translates RocksDB's error text, logs it with the path, and frees it. NULL: ERR_OK. */
 enum err database_err(const char *path, char *text);
@@ -133,4 +133,4 @@ bool walk_at_row(const struct walk *walk);
 struct bytes walk_key(const struct walk *walk);
 struct bytes walk_value(const struct walk *walk);
 /* After walk_at_row() returned false. ERR_OK: at the end. ERR_CORRUPT, ERR_IO: logged. */
-enum err walk_err(const struct walk *walk) MUST_USE;
+enum err walk_err(const struct walk *walk);

@@ -13,12 +13,11 @@
 
 /* Opens the database that `current` names, or creates the first one in an empty directory. Removes leftovers. Errors:
  * see store_open(). */
-enum err place_open(const char *directory, const struct database_memory *memory,
-                    struct database **ret_database) MUST_USE;
+enum err place_open(const char *directory, const struct database_memory *memory, struct database **ret_database);
 
 /* Turns a directory of files into a database: renames it into the store's directory, and opens it. `current` does not
  * name it yet. ERR_CORRUPT … */
 enum err place_bring(const char *directory, const char *files, const struct database_memory *memory,
-                     struct database **ret_database) MUST_USE;
+                     struct database **ret_database);
 /* Names the database in `current`, with its format. Older programs refuse a newer format, and say what to do. */
-enum err place_name(const char *directory, const struct database *database, unsigned format) MUST_USE;
+enum err place_name(const char *directory, const struct database *database, unsigned format);

@@ -23,7 +23,7 @@ bool reserve_finds_room(const char *directory, uint64_t bytes);
 /* Deletes the reserve if there is little space. Call it before a write that must not run out of space. */
 void reserve_give(const char *directory);
 /* Is there enough space to open a database? The directory must exist. ERR_NO_SPACE: logged with the remedy. */
-enum err reserve_check(const char *directory) MUST_USE;
+enum err reserve_check(const char *directory);
 /* Creates the reserve again, as large as the space allows, and leaves `left_bytes`. Call it now and then, and after
  * such a write. */
 void reserve_take(const char *directory, uint64_t left_bytes);

@@ -27,18 +27,18 @@ struct founding {
 };
 
 /* ERR_EXISTS, ERR_PERMISSION, ERR_NO_SPACE, ERR_IO: logged. */
-enum err founding_open(struct founding *founding, const struct load_options *options) MUST_USE;
+enum err founding_open(struct founding *founding, const struct load_options *options);
 /* Frees the memory. If the founding did not finish, nothing is left of it. */
 void founding_close(struct founding *founding);
 
 /* Writes a row with the rows before it, now or later. ERR_NO_SPACE, ERR_IO: logged. */
-enum err founding_put(struct founding *founding, enum family family, struct bytes row, struct bytes content) MUST_USE;
+enum err founding_put(struct founding *founding, enum family family, struct bytes row, struct bytes content);
 /* Writes everything, with the state of the batch. Then the batch can read it. ERR_NO_SPACE, ERR_IO: logged. */
-enum err founding_settle(struct founding *founding) MUST_USE;
+enum err founding_settle(struct founding *founding);
 /* Adds the change of a revision that changes nothing, and gives it the time of the state. */
 void founding_put_change(struct founding *founding, int64_t revision);
 /* The same two for any batch. */
-enum err founding_write_batch(struct batch *batch) MUST_USE;
+enum err founding_write_batch(struct batch *batch);
 void founding_put_nothing(struct batch *batch, struct kv_change change);
 /* Raises the state's revision. Everything up to there counts as compacted, or, if the history stays, as forgotten. */
 void founding_raise(struct founding *founding, int64_t revision, bool keeps_history);
@@ -46,4 +46,4 @@ void founding_raise(struct founding *founding, int64_t revision, bool keeps_hist
 void founding_note_lock(struct founding *founding, const struct kv_record *record);
 /* Releases the locks, adds the member and its configuration, makes everything durable, and gives the directory its
  * name. Closes the founding, whatever the result is. */
-enum err founding_finish(struct founding *founding, struct load_place *ret_place) MUST_USE;
+enum err founding_finish(struct founding *founding, struct load_place *ret_place);

@@ -58,9 +58,9 @@ struct load_place {
 
 struct load;
 /* ERR_EXISTS, ERR_PERMISSION, ERR_NO_SPACE, ERR_IO: logged. */
-enum err load_open(const struct load_options *options, struct load **ret_load) MUST_USE;
+enum err load_open(const struct load_options *options, struct load **ret_load);
 /* In the order of dump_next(). ERR_CORRUPT: the rows do not fit together, or one cannot be read. ERR_FORMAT_NEWER. */
-enum err load_row(struct load *load, const struct dump_row *row) MUST_USE;
+enum err load_row(struct load *load, const struct dump_row *row);
 /* Writes everything to the disk. The load is freed, whatever the result is; after an error, nothing is left of it. */
-enum err load_finish(struct load *load, struct load_place *ret_place) MUST_USE;
+enum err load_finish(struct load *load, struct load_place *ret_place);
 void load_cancel(struct load *load);

@@ -52,15 +52,15 @@ void proof_add_names(struct proof *proof, uint64_t id, const struct kv_names *na
 void proof_add_record(struct proof *proof, const struct kv_record *record);
 /* After the records, ascending by number. *ret_is_wanted: a newest record has it. ERR_CORRUPT: it is not what the
  * record says, or one before it is missing. */
-enum err proof_add_content(struct proof *proof, uint64_t number, struct bytes value, bool *ret_is_wanted) MUST_USE;
+enum err proof_add_content(struct proof *proof, uint64_t number, struct bytes value, bool *ret_is_wanted);
 void proof_add_directory(struct proof *proof, struct bytes prefix, const struct kv_directory *directory);
 /* An older record, or a deletion: only key, mod_revision, carries_prev and is_fleeting count. */
 void proof_add_version(struct proof *proof, const struct kv_record *record, bool is_deletion);
 /* ERR_CORRUPT: the content of an older record is missing. */
-enum err proof_look_content(const struct proof *proof, const struct kv_record *record) MUST_USE;
+enum err proof_look_content(const struct proof *proof, const struct kv_record *record);
 /* Whether the versions that this change has written are checked against its events. */
 bool proof_covers(const struct proof *proof, bool is_fleeting, int64_t revision);
 /* The event of such a change. Also adds the record that it carries. */
-enum err proof_add_event(struct proof *proof, int64_t revision, const struct kv_event *event) MUST_USE;
+enum err proof_add_event(struct proof *proof, int64_t revision, const struct kv_event *event);
 /* Does all of it fit together? ERR_CORRUPT: logged. */
-enum err proof_end(struct proof *proof) MUST_USE;
+enum err proof_end(struct proof *proof);

@@ -91,7 +91,7 @@ void batch_lacks(struct batch *batch, const char *row);
 void batch_fail(struct batch *batch, enum err err);
 /* The same for an entry that ends with the error of a read: if the disk was the cause, the batch fails. Returns the
  * entry's error. */
-enum err batch_check(struct batch *batch, enum err err) MUST_USE;
+enum err batch_check(struct batch *batch, enum err err);
 
 /* The state with the changes so far. */
 struct kv_sight batch_sight(struct batch *batch);

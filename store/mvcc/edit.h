@@ -41,14 +41,14 @@ struct edit {
 void edit_begin(struct edit *edit, struct batch *batch);
 /* Puts a record into the slot (bytes in the batch's arena), or deletes the slot's record. ERR_LIMIT, ERR_TOO_LARGE:
  * that was done, but the edit is over a limit now. */
-enum err edit_put(struct edit *edit, struct slot *slot, const struct kv_record *record) MUST_USE;
-enum err edit_delete(struct edit *edit, struct slot *slot) MUST_USE;
+enum err edit_put(struct edit *edit, struct slot *slot, const struct kv_record *record);
+enum err edit_delete(struct edit *edit, struct slot *slot);
 /* Counts a record that was there before any edit, and attaches its key to its lease. */
 void edit_count_older(struct batch *batch, const struct slot *slot);
 /* The same for what etcd's clients put: if there is a folder that somebody made, it stays. */
-enum err edit_delete_key(struct edit *edit, struct slot *slot) MUST_USE;
+enum err edit_delete_key(struct edit *edit, struct slot *slot);
 /* The object is going to have other keys. This key's record stays as it is, and has no event. */
-enum err edit_mark_linked(struct edit *edit, struct slot *slot) MUST_USE;
+enum err edit_mark_linked(struct edit *edit, struct slot *slot);
 bool edit_wrote(const struct edit *edit, const struct slot *slot);
 /* The version for a put of the key: it grows by one in each revision, however often the revision puts the key. */
 int64_t edit_version(const struct edit *edit, const struct slot *slot);
@@ -56,7 +56,7 @@ int64_t edit_version(const struct edit *edit, const struct slot *slot);
 /* All live keys of a range in their present state, in order; as_etcd: without folders. The slots live as long as those
  * of the batch. ERR_LIMIT: more than LIMIT_TXN_KEYS keys. ERR_TOO_LARGE: more than EDIT_BYTES_MAX. */
 enum err edit_gather(struct edit *edit, const struct kv_range *range, bool as_etcd, struct slot ***ret_slots,
-                     size_t *ret_count) MUST_USE;
+                     size_t *ret_count);
 /* The changes so far, as patches for a scan of the range. In the batch's arena. */
 void edit_patches(struct edit *edit, const struct kv_range *range, const struct scan_patch **ret_patches,
                   size_t *ret_count);

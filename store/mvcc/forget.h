@@ -13,8 +13,8 @@
 
 #include "store/mvcc/sweep.h"
 
-enum err forget_change(struct sweep *sweep, struct bytes row, int64_t revision) MUST_USE;
+enum err forget_change(struct sweep *sweep, struct bytes row, int64_t revision);
 /* Deletes the rows that forget_change() has collected. Call it before the step is written. */
 void forget_end_run(struct sweep *sweep);
 /* Deletes the version that a compacted change has put, if it is ended. No later change is left that would do so. */
-enum err forget_ended(struct sweep *sweep, struct bytes key, int64_t revision) MUST_USE;
+enum err forget_ended(struct sweep *sweep, struct bytes key, int64_t revision);

@@ -27,9 +27,9 @@ void link_drop(struct edit *edit, uint64_t id, struct bytes key);
 /* Does the object have other keys than this one? */
 bool link_has_others(struct batch *batch, const struct kv_record *record);
 /* The key of a linked record was put: puts the same at the object's other keys. ERR_LIMIT, ERR_TOO_LARGE. */
-enum err link_spread(struct edit *edit, const struct slot *slot) MUST_USE;
+enum err link_spread(struct edit *edit, const struct slot *slot);
 /* KV_LINK */
-enum err link_execute(struct edit *edit, const struct kv_link *link) MUST_USE;
+enum err link_execute(struct edit *edit, const struct kv_link *link);
 
 /* The keys that the object has after the changes so far. */
 const struct kv_names *link_names(struct batch *batch, uint64_t id);

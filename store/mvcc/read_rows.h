@@ -23,4 +23,4 @@ void read_rows_init(struct read_rows *rows);
 void read_rows_fini(struct read_rows *rows);
 /* As database_get(). `reads` must show the same state in each call. */
 enum err read_rows_get(struct read_rows *rows, struct database *database, const rocksdb_readoptions_t *reads,
-                       enum family family, struct bytes key, struct arena *arena, struct bytes *ret_value) MUST_USE;
+                       enum family family, struct bytes key, struct arena *arena, struct bytes *ret_value);

@@ -44,7 +44,7 @@ void scan_open(struct scan *scan, const struct scan_options *options);
 /* False: at the end, or paused. The record is lent until the next step. */
 bool scan_next(struct scan *scan, struct kv_record *ret_record);
 /* Returns the error of the scan, if there was one: ERR_CORRUPT, ERR_IO. */
-enum err scan_close(struct scan *scan) MUST_USE;
+enum err scan_close(struct scan *scan);
 
 /* ---- ranges ---- */
 

@@ -24,7 +24,7 @@ struct sweep {
 /* The view is lent until sweep_close(). */
 void sweep_open(struct sweep *sweep, struct kv_view *view);
 void sweep_close(struct sweep *sweep);
-enum err sweep_get(struct sweep *sweep, enum family family, struct bytes row, struct bytes *ret_value) MUST_USE;
+enum err sweep_get(struct sweep *sweep, enum family family, struct bytes row, struct bytes *ret_value);
 void sweep_put(struct sweep *sweep, enum family family, struct bytes row, struct bytes value);
 void sweep_delete(struct sweep *sweep, enum family family, struct bytes row);
 /* Deletes the rows of these changes, but not what belongs to them. */
@@ -34,7 +34,7 @@ void sweep_delete_contents(struct sweep *sweep, struct bytes drops);
 /* Replaces the row at which sweep->past is. */
 void sweep_put_past(struct sweep *sweep, const struct kv_record *record);
 /* A row of meta with one number. Without the row it is 0. */
-enum err sweep_read_progress(struct sweep *sweep, struct bytes key, int64_t *ret_number) MUST_USE;
+enum err sweep_read_progress(struct sweep *sweep, struct bytes key, int64_t *ret_number);
 void sweep_put_progress(struct sweep *sweep, struct bytes key, int64_t number);
 /* Moves sweep->past to the newest row that the key has before the revision. ERR_NOT_FOUND. */
-enum err sweep_find_replaced(struct sweep *sweep, struct bytes key, int64_t revision) MUST_USE;
+enum err sweep_find_replaced(struct sweep *sweep, struct bytes key, int64_t revision);

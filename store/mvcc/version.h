@@ -44,19 +44,18 @@ struct versions {
 void versions_open(struct versions *versions, struct kv_view *view, struct bytes key);
 void versions_close(struct versions *versions);
 /* The newest version of a key without a record in `head`. ERR_NOT_FOUND: it never had one. */
-enum err versions_newest(struct versions *versions, struct bytes key, struct arena *arena,
-                         struct version *ret_version) MUST_USE;
+enum err versions_newest(struct versions *versions, struct bytes key, struct arena *arena, struct version *ret_version);
 
 /* If the version is a forgotten deletion, replaces it with the one before the gap. ERR_NOT_FOUND: there is none. */
-enum err versions_pass_forgotten(struct versions *versions, struct arena *arena, struct version *version) MUST_USE;
+enum err versions_pass_forgotten(struct versions *versions, struct arena *arena, struct version *version);
 
 /* The next older version. ERR_NOT_FOUND: none is kept. Its bytes are in the arena; a value can be left out, or
  * gone. */
 enum err versions_before(struct versions *versions, const struct kv_record *newer, struct arena *arena,
-                         struct version *ret_version) MUST_USE;
+                         struct version *ret_version);
 /* The record of the key at a revision, from its newest version on. ERR_NOT_FOUND. */
 enum err versions_at(struct versions *versions, const struct version *newest, int64_t revision, struct arena *arena,
-                     struct kv_record *ret_record) MUST_USE;
+                     struct kv_record *ret_record);
 /* The same, but the result may be a deletion. */
 enum err versions_until(struct versions *versions, const struct version *newest, int64_t revision, struct arena *arena,
-                        struct version *ret_version) MUST_USE;
+                        struct version *ret_version);

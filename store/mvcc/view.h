@@ -49,9 +49,9 @@ void kv_publish(struct kv *kv, struct kv_view *view);
 
 struct kv_sight view_sight(struct kv_view *view);
 /* Can a reader of this view ask for this revision? ERR_COMPACTED, ERR_FUTURE. */
-enum err view_check(const struct kv_view *view, int64_t revision) MUST_USE;
+enum err view_check(const struct kv_view *view, int64_t revision);
 /* The same for etcd's clients. */
-enum err view_check_as_etcd(const struct kv_view *view, int64_t revision) MUST_USE;
+enum err view_check_as_etcd(const struct kv_view *view, int64_t revision);
 
 /* Makes the record one whose value is gone, unless that is empty. */
 void record_drop_value(struct kv_record *record);
@@ -62,11 +62,10 @@ void view_age_record(const struct kv_view *view, int64_t replaced, struct kv_rec
 void record_end(struct kv_record *record);
 
 /* The record of a row of `head` or `past`. It borrows `key` and the bytes of `row`. ERR_NOT_FOUND: a tombstone. */
-enum err view_decode(const struct kv_view *view, struct bytes key, struct bytes row,
-                     struct kv_record *ret_record) MUST_USE;
+enum err view_decode(const struct kv_view *view, struct bytes key, struct bytes row, struct kv_record *ret_record);
 enum err view_get(struct kv_view *view, enum family family, struct bytes key, struct arena *arena,
-                  struct bytes *ret_value) MUST_USE;
+                  struct bytes *ret_value);
 void view_walk(struct kv_view *view, enum family family, struct bytes end, struct walk *ret_walk);
 /* The newest record of a key at or before a revision. Its value can be left out, or gone. ERR_NOT_FOUND. */
 enum err view_record_at(struct kv_view *view, struct bytes key, int64_t revision, struct arena *arena,
-                        struct kv_record *ret_record) MUST_USE;
+                        struct kv_record *ret_record);

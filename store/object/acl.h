@@ -26,9 +26,9 @@ enum { ACL_ENTRIES_MAX = 4096 }; /* a new directory has two lists, and both must
 bool acl_is_valid(struct bytes list);
 /* Sets the access list, and the mode with it. An empty list removes it. Memory: the arena. ERR_INVALID,
  * ERR_TOO_LARGE, ERR_CORRUPT. */
-enum err acl_set_access(struct attr *attr, struct bytes list, struct arena *arena) MUST_USE;
+enum err acl_set_access(struct attr *attr, struct bytes list, struct arena *arena);
 /* The same for the default list, which new objects in a directory get. */
-enum err acl_set_default(struct attr *attr, struct bytes list, struct arena *arena) MUST_USE;
+enum err acl_set_default(struct attr *attr, struct bytes list, struct arena *arena);
 /* Adapts the access list after a change of the mode. */
 void acl_follow_mode(struct attr *attr, struct arena *arena);
 /* Gives a new object the default list of its directory. Without one, the umask applies. */

@@ -12,4 +12,4 @@
 
 /* The next transaction, in the arena. It has no operations if nothing is left to do. `root` is the directory that this
  * node mounts, with its '/'. Errors: those of the store. */
-enum err closing_plan(struct kv_view *view, struct bytes root, struct arena *arena, struct kv_txn *ret_txn) MUST_USE;
+enum err closing_plan(struct kv_view *view, struct bytes root, struct arena *arena, struct kv_txn *ret_txn);

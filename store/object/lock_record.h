@@ -36,8 +36,7 @@ bool lock_key_parse(struct bytes key, uint64_t *ret_object, int64_t *ret_lease);
 struct bytes lock_record_encode(const struct lock_record *record, struct arena *arena);
 /* Fills in the revisions; path borrows. A record that is not on the lease of its key locks nothing, because its
  * locks would never be released. ERR_CORRUPT, ERR_FORMAT_NEWER. */
-enum err lock_record_decode(const struct kv_record *encoded, struct arena *arena,
-                            struct lock_record *ret_record) MUST_USE;
+enum err lock_record_decode(const struct kv_record *encoded, struct arena *arena, struct lock_record *ret_record);
 
 struct lock_records {
 	struct lock_record *records;
@@ -46,4 +45,4 @@ struct lock_records {
 /* Reads all locks on an object; 0: on all objects. An unreadable record is an error (ERR_CORRUPT, ERR_FORMAT_NEWER),
  * because it may lock anything. ERR_LIMIT: there are more than `max` records. `max` must not be 0. */
 enum err lock_records_read(struct kv_view *view, uint64_t object, size_t max, struct arena *arena,
-                           struct lock_records *ret_records) MUST_USE;
+                           struct lock_records *ret_records);

@@ -55,6 +55,6 @@ static inline bool note_is_of_open(const struct note *note)
 }
 
 /* Appends the note. LIMIT_NOTE_BYTES of room suffice for any two keys. ERR_TOO_LARGE. */
-enum err note_encode(const struct note *note, struct buffer *buffer) MUST_USE;
+enum err note_encode(const struct note *note, struct buffer *buffer);
 /* Borrows from `encoded`. ERR_CORRUPT, ERR_FORMAT_NEWER. */
-enum err note_decode(struct bytes encoded, struct note *ret_note) MUST_USE;
+enum err note_decode(struct bytes encoded, struct note *ret_note);

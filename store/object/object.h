@@ -25,12 +25,12 @@ struct object {
 };
 
 /* Memory: the arena. The cost does not depend on the size of the file. ERR_NOT_FOUND, ERR_IO. */
-enum err object_read(struct kv_view *view, struct bytes key, struct arena *arena, struct object *ret_object) MUST_USE;
+enum err object_read(struct kv_view *view, struct bytes key, struct arena *arena, struct object *ret_object);
 /* The last step of object_read(), for an object whose record was read in another way. */
-enum err object_read_names(struct kv_view *view, struct arena *arena, struct object *object) MUST_USE;
+enum err object_read_names(struct kv_view *view, struct arena *arena, struct object *object);
 /* The whole value, from the object's view. GO, UNREADABLE. */
-enum verdict object_content(struct kv_view *view, const struct object *object, struct arena *arena,
-                            struct bytes *ret_content) MUST_USE;
+[[nodiscard]] enum verdict object_content(struct kv_view *view, const struct object *object, struct arena *arena,
+                                          struct bytes *ret_content);
 uint64_t object_id(const struct object *object);
 /* If `k` is a value and a directory at once, the value has the name ".etcfs:vk" (base/filename.h). A program may create
  * the value under this name while there is no directory `k`. Then the transaction also creates the directory's marker,
@@ -56,14 +56,14 @@ static inline bool object_key_is_own(struct bytes key)
 struct object object_keys(int64_t time_ns);
 /* False: a child of the store with this segment is no file. In object_keys(), these are "/" and our own records. */
 bool object_shows(const struct object *directory, struct bytes segment);
-enum err object_attr(const struct object *object, struct attr *ret_attr) MUST_USE;
+enum err object_attr(const struct object *object, struct attr *ret_attr);
 /* ERR_CORRUPT, ERR_FORMAT_NEWER. */
-enum err object_stat(const struct object *object, struct stat *ret_stat) MUST_USE;
+enum err object_stat(const struct object *object, struct stat *ret_stat);
 /* The results of getxattr(2) and listxattr(2): GO, NO_ATTRIBUTE, UNREADABLE. */
-enum verdict object_xattr(const struct object *object, const char *name, struct arena *arena,
-                          struct bytes *ret_value) MUST_USE;
-enum verdict object_xattr_names(const struct object *object, uint32_t uid, struct arena *arena,
-                                struct bytes *ret_names) MUST_USE;
+[[nodiscard]] enum verdict object_xattr(const struct object *object, const char *name, struct arena *arena,
+                                        struct bytes *ret_value);
+[[nodiscard]] enum verdict object_xattr_names(const struct object *object, uint32_t uid, struct arena *arena,
+                                              struct bytes *ret_names);
 
 enum dentry_kind { DENTRY_NEGATIVE, DENTRY_FILE, DENTRY_DIRECTORY };
 
@@ -85,8 +85,9 @@ struct dentry {
 };
 
 /* Finds the object with this name in the directory. VERDICT_GO, or the reason why there can be no such name. */
-enum verdict dentry_of(struct kv_view *view, const struct object *parent, const struct filename_meaning *meaning,
-                       struct arena *arena, struct dentry *ret_dentry) MUST_USE;
+[[nodiscard]] enum verdict dentry_of(struct kv_view *view, const struct object *parent,
+                                     const struct filename_meaning *meaning, struct arena *arena,
+                                     struct dentry *ret_dentry);
 /* The same for the name as text. */
-enum verdict dentry_read(struct kv_view *view, const struct object *parent, const char *name, struct arena *arena,
-                         struct dentry *ret_dentry) MUST_USE;
+[[nodiscard]] enum verdict dentry_read(struct kv_view *view, const struct object *parent, const char *name,
+                                       struct arena *arena, struct dentry *ret_dentry);

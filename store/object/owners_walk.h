@@ -16,6 +16,6 @@ struct owners_walk {
 	struct bytes key;  /* The file or directory whose ids `translate` is getting. */
 	struct kv_txn txn; /* The result: a guarded transaction with the conversions. */
 };
-enum err owners_walk(struct owners_walk *walk) MUST_USE;
+enum err owners_walk(struct owners_walk *walk);
 /* Adds the change of the setting to the walk's transaction, unless the store already has these values. */
-enum err owners_plan_setting(struct owners_walk *walk, const char *ranges, const char *converter) MUST_USE;
+enum err owners_plan_setting(struct owners_walk *walk, const char *ranges, const char *converter);

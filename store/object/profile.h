@@ -34,21 +34,19 @@ struct profile {
 #define PROFILE_PREFIX "\0etcfs.profile/"
 
 /* Results are in the arena, or borrowed from the record. ERR_NOT_FOUND. */
-enum err profile_find(struct kv_view *view, const char *name, struct arena *arena,
-                      struct profile *ret_profile) MUST_USE;
+enum err profile_find(struct kv_view *view, const char *name, struct arena *arena, struct profile *ret_profile);
 /* ERR_NOT_FOUND: the record is no profile. */
-enum err profile_of_record(const struct kv_record *record, struct arena *arena, struct profile *ret_profile) MUST_USE;
+enum err profile_of_record(const struct kv_record *record, struct arena *arena, struct profile *ret_profile);
 /* NULL: it is not the key of a profile. */
 const char *profile_name_of_key(struct bytes key, struct arena *arena);
 /* In the order of their names. */
-enum err profile_list(struct kv_view *view, struct arena *arena, struct profile **ret_profiles,
-                      size_t *ret_count) MUST_USE;
+enum err profile_list(struct kv_view *view, struct arena *arena, struct profile **ret_profiles, size_t *ret_count);
 
 /* Whether it begins with '/', and none of its names is empty, "." or "..". It may end with '/'. */
 bool profile_path_is_valid(struct bytes path);
 /* Sorts the paths, and drops a final '/' and the paths that others include. ERR_INVALID: the name is not plain, or a
  * path is not valid. ERR_LIMIT, ERR_TOO_LARGE. */
-enum err profile_normalize(struct profile *profile, struct arena *arena) MUST_USE;
+enum err profile_normalize(struct profile *profile, struct arena *arena);
 /* The transaction that stores a normalized profile, or removes one. Its guard is profile->revision. Needs
  * KV_CLUSTER_KEPT. */
 struct kv_txn profile_plan_put(const struct profile *profile, struct arena *arena);

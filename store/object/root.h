@@ -14,7 +14,7 @@
 #include "store/kv.h"
 
 /* The next transaction. It has no operations if nothing is left to do. Its compares fail if the view is out of date. */
-enum err root_plan(struct kv_view *view, struct bytes prefix, struct arena *arena, struct kv_txn *ret_txn) MUST_USE;
+enum err root_plan(struct kv_view *view, struct bytes prefix, struct arena *arena, struct kv_txn *ret_txn);
 
 /* Something that lets a user replace root's files, and that only an administrator can judge. */
 struct root_danger {
@@ -24,4 +24,4 @@ struct root_danger {
 };
 /* Finds the first one. Reads all names below the directory. ERR_NOT_FOUND: there is none. */
 enum err root_find_danger(struct kv_view *view, struct bytes prefix, struct arena *arena,
-                          struct root_danger *ret_danger) MUST_USE;
+                          struct root_danger *ret_danger);

@@ -26,4 +26,4 @@ void sync_owner_pass_on_rename(struct kv_view *view, struct plan *plan, const st
  *
  * If the caller already knows that the version of some revision is root's, `roots_revision` ends the search there. */
 enum err sync_owner_trace(struct kv_view *view, struct bytes key, int64_t revision, int64_t roots_revision,
-                          struct arena *arena, struct bytes *ret_owner) MUST_USE;
+                          struct arena *arena, struct bytes *ret_owner);

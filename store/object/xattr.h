@@ -23,7 +23,7 @@ static inline bool xattr_is_trusted(struct bytes name)
 }
 
 /* ERR_NOT_FOUND, ERR_CORRUPT. */
-enum err xattr_find(struct bytes xattrs, struct bytes name, struct bytes *ret_value) MUST_USE;
+enum err xattr_find(struct bytes xattrs, struct bytes name, struct bytes *ret_value);
 
 enum xattr_mode {
 	XATTR_SET,
@@ -33,8 +33,7 @@ enum xattr_mode {
 }; /* MAKE: the name must be new. CHANGE, TAKE: it must exist. */
 /* Sets or removes the attribute with this name. ERR_EXISTS, ERR_NOT_FOUND, ERR_TOO_LARGE, ERR_CORRUPT. */
 enum err xattr_edit(struct bytes xattrs, struct bytes name, struct bytes value, enum xattr_mode mode,
-                    struct arena *arena, struct bytes *ret_xattrs) MUST_USE;
+                    struct arena *arena, struct bytes *ret_xattrs);
 enum xattr_reader { XATTR_ANYBODY, XATTR_ROOT }; /* xattr(7): only root sees trusted.* */
 /* The format of listxattr(2): each name with its zero. ERR_CORRUPT. */
-enum err xattr_names(struct bytes xattrs, enum xattr_reader reader, struct arena *arena,
-                     struct bytes *ret_names) MUST_USE;
+enum err xattr_names(struct bytes xattrs, enum xattr_reader reader, struct arena *arena, struct bytes *ret_names);

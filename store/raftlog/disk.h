@@ -30,14 +30,14 @@ struct raftlog_file {
 
 /* ERR_NOT_FOUND is not logged. */
 enum err raftlog_disk_open(const struct raftlog_disk *disk, const char *name, enum raftlog_open_kind kind,
-                           struct raftlog_file *ret_file) MUST_USE;
+                           struct raftlog_file *ret_file);
 void raftlog_disk_close(const struct raftlog_disk *disk, struct raftlog_file *file);
 /* Never ends the process. ERR_CORRUPT: the file is too short. */
 enum err raftlog_disk_read(const struct raftlog_disk *disk, const struct raftlog_file *file, void *data, size_t size,
-                           uint64_t offset) MUST_USE;
+                           uint64_t offset);
 enum err raftlog_disk_write(const struct raftlog_disk *disk, const struct raftlog_file *file, const void *data,
-                            size_t size, uint64_t offset) MUST_USE;
-enum err raftlog_disk_sync(const struct raftlog_disk *disk, const struct raftlog_file *file) MUST_USE;
+                            size_t size, uint64_t offset);
+enum err raftlog_disk_sync(const struct raftlog_disk *disk, const struct raftlog_file *file);
 enum raftlog_fill {
 	RAFTLOG_FILL_ZEROS, /* writes zeros, so that later writes change no metadata */
 	/* only reserves space, if the filesystem can: for files that are written soon and never overwritten */
@@ -45,14 +45,14 @@ enum raftlog_fill {
 };
 /* Creates a file that reads as zeros, and syncs it. Removes it again after a failure. ERR_NO_SPACE. */
 enum err raftlog_disk_make(const struct raftlog_disk *disk, const char *name, uint64_t size_bytes,
-                           enum raftlog_fill fill, struct raftlog_file *ret_file) MUST_USE;
-enum err raftlog_disk_rename(const struct raftlog_disk *disk, struct raftlog_file *file, const char *name) MUST_USE;
+                           enum raftlog_fill fill, struct raftlog_file *ret_file);
+enum err raftlog_disk_rename(const struct raftlog_disk *disk, struct raftlog_file *file, const char *name);
 /* ERR_OK if there is no such file. */
-enum err raftlog_disk_unlink(const struct raftlog_disk *disk, const char *name) MUST_USE;
-enum err raftlog_disk_sync_directory(const struct raftlog_disk *disk) MUST_USE;
-enum err raftlog_disk_make_directory(const struct raftlog_disk *disk) MUST_USE;
+enum err raftlog_disk_unlink(const struct raftlog_disk *disk, const char *name);
+enum err raftlog_disk_sync_directory(const struct raftlog_disk *disk);
+enum err raftlog_disk_make_directory(const struct raftlog_disk *disk);
 enum err raftlog_disk_list(const struct raftlog_disk *disk, void (*each)(void *argument, const char *name),
-                           void *argument) MUST_USE;
+                           void *argument);
 
 /* Zeroed and aligned for writes past the page cache. Freed with free(). */
 void *raftlog_disk_memory(size_t size_bytes);

@@ -52,7 +52,7 @@ struct raftlog_identity {
 
 void raftlog_identity_encode(const struct raftlog_identity *identity, uint8_t *ret_block);
 /* ERR_CORRUPT, ERR_FORMAT_NEWER. */
-enum err raftlog_identity_decode(const uint8_t *block, struct raftlog_identity *ret_identity) MUST_USE;
+enum err raftlog_identity_decode(const uint8_t *block, struct raftlog_identity *ret_identity);
 
 /* A slot of the commit file. */
 struct raftlog_commit_slot {
@@ -62,7 +62,7 @@ struct raftlog_commit_slot {
 
 void raftlog_commit_encode(const struct raftlog_commit_slot *slot, uint8_t *ret_block);
 /* ERR_CORRUPT, ERR_FORMAT_NEWER. */
-enum err raftlog_commit_decode(const uint8_t *block, struct raftlog_commit_slot *ret_slot) MUST_USE;
+enum err raftlog_commit_decode(const uint8_t *block, struct raftlog_commit_slot *ret_slot);
 
 struct raftlog_header {
 	uint64_t cluster_id, member_id, sequence, size_bytes;
@@ -75,7 +75,7 @@ struct raftlog_header {
 
 void raftlog_header_encode(const struct raftlog_header *header, uint8_t *ret_block);
 /* ERR_CORRUPT, ERR_FORMAT_NEWER. */
-enum err raftlog_header_decode(const uint8_t *block, struct raftlog_header *ret_header) MUST_USE;
+enum err raftlog_header_decode(const uint8_t *block, struct raftlog_header *ret_header);
 
 struct raftlog_batch_record {
 	uint64_t segment, offset; /* its own position */
@@ -104,11 +104,11 @@ void raftlog_entry_encode(struct raftlog_entry_record *record, uint32_t salt, ui
 bool raftlog_batch_is_at(const uint8_t *data);
 bool raftlog_entry_is_at(const uint8_t *data);
 /* data: RAFTLOG_BATCH_BYTES. ERR_CORRUPT. */
-enum err raftlog_batch_decode(const uint8_t *data, uint32_t salt, struct raftlog_batch_record *ret_record) MUST_USE;
+enum err raftlog_batch_decode(const uint8_t *data, uint32_t salt, struct raftlog_batch_record *ret_record);
 /* `data` has RAFTLOG_ENTRY_BYTES. Returns the size of the whole record, as the unverified data says. Compare it with
  * the available size. */
 uint64_t raftlog_entry_peek(const uint8_t *data);
 /* `data` has raftlog_entry_peek() bytes. The payload is borrowed from it. ERR_CORRUPT. */
-enum err raftlog_entry_decode(const uint8_t *data, uint32_t salt, struct raftlog_entry_record *ret_record) MUST_USE;
+enum err raftlog_entry_decode(const uint8_t *data, uint32_t salt, struct raftlog_entry_record *ret_record);
 /* The size of a whole record with a payload of this size. */
 uint64_t raftlog_entry_bytes(uint64_t payload_bytes);

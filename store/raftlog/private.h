@@ -102,7 +102,7 @@ struct raftlog {
 
 /* recover.c: raftlog_open() without the keeper's thread, so that tests can do its work with raftlog_keep(). */
 enum err raftlog_recover(const struct raftlog_options *options, struct raftlog **ret_log,
-                         struct raftlog_state *ret_state) MUST_USE;
+                         struct raftlog_state *ret_state);
 /* Frees the memory and writes nothing, as after a crash. */
 void raftlog_free(struct raftlog *log);
 
@@ -113,18 +113,18 @@ struct raftlog_slots {
 	bool exists;
 };
 /* If the file exists, leaves it open in log->identity_file. */
-enum err raftlog_identity_load(struct raftlog *log, struct raftlog_slots *ret_slots) MUST_USE;
+enum err raftlog_identity_load(struct raftlog *log, struct raftlog_slots *ret_slots);
 /* Stores the current state in this many slots, one after the other, and syncs each. Creates the file if it is
  * missing. */
-enum err raftlog_identity_store(struct raftlog *log, unsigned slots) MUST_USE;
+enum err raftlog_identity_store(struct raftlog *log, unsigned slots);
 
 /* commit.c */
 /* If the file exists, leaves it open in log->commit_file, and its content in log->commit. */
-enum err raftlog_commit_load(struct raftlog *log) MUST_USE;
-enum err raftlog_commit_make(struct raftlog *log) MUST_USE; /* called if there is no file */
-enum err raftlog_commit_sync(struct raftlog *log) MUST_USE;
+enum err raftlog_commit_load(struct raftlog *log);
+enum err raftlog_commit_make(struct raftlog *log); /* called if there is no file */
+enum err raftlog_commit_sync(struct raftlog *log);
 /* Records that the log begins after a snapshot. Earlier commits do not count. */
-enum err raftlog_commit_restart(struct raftlog *log, struct raftlog_mark start) MUST_USE;
+enum err raftlog_commit_restart(struct raftlog *log, struct raftlog_mark start);
 
 /* write.c */
 /* Ends the process for any error. After the log has been opened, the functions below return only one: a full disk. */
@@ -134,26 +134,26 @@ void raftlog_must(const struct raftlog *log, enum err err);
 void raftlog_take_batch(struct raftlog *log, struct raftlog_segment *segment, const struct raftlog_batch_record *batch,
                         const uint8_t *data);
 /* Begins a new segment with room for this many bytes of batches, and makes it the current one. */
-enum err raftlog_roll(struct raftlog *log, uint64_t bytes) MUST_USE;
+enum err raftlog_roll(struct raftlog *log, uint64_t bytes);
 /* Writes an empty batch, for which there must be room. It is durable on return. */
-enum err raftlog_write_mark(struct raftlog *log) MUST_USE;
+enum err raftlog_write_mark(struct raftlog *log);
 struct raftlog_segment *raftlog_active(struct raftlog *log);
 /* Removes segment files that are not in log->segments. */
-enum err raftlog_remove_strangers(struct raftlog *log) MUST_USE;
+enum err raftlog_remove_strangers(struct raftlog *log);
 
 /* keeper.c */
 void raftlog_keeper_start(struct raftlog *log);
 void raftlog_keeper_stop(struct raftlog *log);
 /* One round of the keeper's work: reserve, next segment, known position. ERR_NO_SPACE. */
-enum err raftlog_keep(struct raftlog *log) MUST_USE;
+enum err raftlog_keep(struct raftlog *log);
 /* Tells the keeper its tasks after a change. */
 void raftlog_keeper_wish(struct raftlog *log);
 /* A spare segment of at least this size, or NULL. */
 struct raftlog_segment *raftlog_spare_take(struct raftlog *log, uint64_t size_bytes);
 /* Deletes all spare segments, because those that were used before still have their entries. */
-enum err raftlog_spares_remove(struct raftlog *log) MUST_USE;
+enum err raftlog_spares_remove(struct raftlog *log);
 /* Adopts the spare segments of an earlier run, and removes its unfinished files. */
-enum err raftlog_spares_find(struct raftlog *log) MUST_USE;
+enum err raftlog_spares_find(struct raftlog *log);
 /* Reuses or removes a segment that is no longer part of the log. Takes it. */
-enum err raftlog_segment_retire(struct raftlog *log, struct raftlog_segment *segment) MUST_USE;
+enum err raftlog_segment_retire(struct raftlog *log, struct raftlog_segment *segment);
 #define RAFTLOG_RESERVE_NAME "reserve"

@@ -58,8 +58,7 @@ struct raftlog_state {
 
 /* Also ERR_OK for a damaged log (ret_state->damaged). ERR_WRONG_CLUSTER, ERR_WRONG_MEMBER, ERR_FORMAT_NEWER,
  * ERR_PERMISSION, ERR_NO_SPACE and ERR_IO are logged with the remedy. */
-enum err raftlog_open(const struct raftlog_options *options, struct raftlog **ret_log,
-                      struct raftlog_state *ret_state) MUST_USE;
+enum err raftlog_open(const struct raftlog_options *options, struct raftlog **ret_log, struct raftlog_state *ret_state);
 void raftlog_close(struct raftlog *log);
 const char *raftlog_damage(const struct raftlog *log); /* one sentence, or "" */
 
@@ -85,10 +84,10 @@ void raftlog_commit(struct raftlog *log, uint64_t index, uint64_t term);
  * continue after its last one. ERR_COMPACTED: `index` is below the first entry. ERR_NOT_FOUND: it is above the last
  * one. ERR_CORRUPT, ERR_IO: logged. ON_ANY_THREAD */
 enum err raftlog_read(struct raftlog *log, uint64_t index, size_t count_max, size_t size_bytes_max, struct arena *arena,
-                      struct raftlog_entry **ret_entries, size_t *ret_count) MUST_USE;
+                      struct raftlog_entry **ret_entries, size_t *ret_count);
 /* Calls fn for each entry in order. The payload is lent for the call. Only at the start, before the first write. */
 enum err raftlog_scan(struct raftlog *log, void (*fn)(void *argument, const struct raftlog_entry *entry),
-                      void *argument) MUST_USE;
+                      void *argument);
 
 /* Entries <= index (<= last) are not needed any more. The first index is index + 1 at once, and whole segments below
  * it are reused or removed. After a crash, the log may begin earlier again. Entries that are needed after a crash are

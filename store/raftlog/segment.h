@@ -23,14 +23,13 @@ void raftlog_segment_name(uint64_t sequence, char ret_name[RAFTLOG_NAME_BYTES]);
 bool raftlog_segment_parse(const char *name, uint64_t *ret_sequence);
 
 /* Opens an existing file, without reading its header. */
-enum err raftlog_segment_open(const struct raftlog_disk *disk, const char *name,
-                              struct raftlog_segment **ret_segment) MUST_USE;
+enum err raftlog_segment_open(const struct raftlog_disk *disk, const char *name, struct raftlog_segment **ret_segment);
 /* Creates a file of zeros with this name, without a header. */
 enum err raftlog_segment_make(const struct raftlog_disk *disk, const char *name, uint64_t size_bytes,
-                              enum raftlog_fill fill, struct raftlog_segment **ret_segment) MUST_USE;
+                              enum raftlog_fill fill, struct raftlog_segment **ret_segment);
 /* Writes the header and renames the file to the name of its sequence. Durable on return. Fills in size and salt. */
 enum err raftlog_segment_begin(const struct raftlog_disk *disk, struct raftlog_segment *segment,
-                               const struct raftlog_header *header) MUST_USE;
+                               const struct raftlog_header *header);
 /* Closes the file and frees the segment, which may be NULL. */
 void raftlog_segment_free(const struct raftlog_disk *disk, struct raftlog_segment *segment);
 
@@ -49,5 +48,4 @@ void raftlog_window_init(struct raftlog_window *window, const struct raftlog_dis
 void raftlog_window_fini(struct raftlog_window *window);
 void raftlog_window_turn(struct raftlog_window *window, const struct raftlog_segment *segment, uint64_t end);
 /* *ret_data is lent until the next call. ERR_CORRUPT after the end. ERR_IO. */
-enum err raftlog_window_get(struct raftlog_window *window, uint64_t offset, size_t size,
-                            const uint8_t **ret_data) MUST_USE;
+enum err raftlog_window_get(struct raftlog_window *window, uint64_t offset, size_t size, const uint8_t **ret_data);

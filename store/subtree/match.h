@@ -5,7 +5,7 @@
 #include "store/subtree/tree.h"
 
 /* All records at and below the plan's path, but at most TREE_KEYS_MAX + 1. */
-enum err tree_plan_read(const struct tree_plan *plan, int64_t revision, struct tree_records *ret_records) MUST_USE;
+enum err tree_plan_read(const struct tree_plan *plan, int64_t revision, struct tree_records *ret_records);
 
 /* Makes a wanted record: key, value and attr (encoded), which may be in the arena. `now` is the whole record that has
  * the key at present, or NULL. */
@@ -40,16 +40,15 @@ struct tree_match {
 	tree_make make;
 	void *argument;
 };
-enum err tree_match(struct tree_plan *plan, const struct tree_match *match) MUST_USE;
+enum err tree_match(struct tree_plan *plan, const struct tree_match *match);
 /* For tree_plan.goes_back: adapts a wanted record to the present one. */
-enum err tree_go_back(const struct tree_making *making, struct kv_record *wanted) MUST_USE;
+enum err tree_go_back(const struct tree_making *making, struct kv_record *wanted);
 
 /* ---- pieces of a plan: store/subtree/plan.c ---- */
 
 /* Is the plan small enough? ERR_LIMIT, ERR_TOO_LARGE, with a reason. */
-enum err tree_plan_check(struct tree_plan *plan) MUST_USE;
-enum err tree_fail(struct tree_plan *plan, enum err err, const char *format, ...)
-    __attribute__((format(printf, 3, 4))) MUST_USE;
+enum err tree_plan_check(struct tree_plan *plan);
+enum err tree_fail(struct tree_plan *plan, enum err err, const char *format, ...) __attribute__((format(printf, 3, 4)));
 void tree_plan_compare(struct tree_plan *plan, struct kv_compare compare);
 /* No key of the range may be written between the view and the transaction. */
 void tree_plan_guard_range(struct tree_plan *plan, struct kv_range range);
@@ -57,7 +56,7 @@ void tree_plan_guard_range(struct tree_plan *plan, struct kv_range range);
 void tree_plan_guard(struct tree_plan *plan, struct bytes key, enum kv_target target, int64_t number);
 /* Puts a record: copies key, value and attr of `wanted`. `now` is the whole record that has the key at present, or
  * NULL. */
-enum err tree_plan_put(struct tree_plan *plan, const struct kv_record *now, const struct kv_record *wanted) MUST_USE;
+enum err tree_plan_put(struct tree_plan *plan, const struct kv_record *now, const struct kv_record *wanted);
 /* The same, but the caller says which object gets the record. */
 enum tree_object {
 	TREE_OBJECT_FITTING, /* the present one, unless it has other names or another type */
@@ -66,17 +65,16 @@ enum tree_object {
 	TREE_OBJECT_SWAPPED, /* The present directory, which gets a new attr.swap_stamp. */
 };
 enum err tree_plan_write(struct tree_plan *plan, const struct kv_record *now, const struct kv_record *wanted,
-                         enum tree_object object) MUST_USE;
+                         enum tree_object object);
 /* The effective attributes of a directory, in the arena. ERR_NOT_FOUND. */
 enum err tree_look_directory(struct kv_view *view, struct bytes key, struct arena *arena, struct attr *ret_attr,
-                             int64_t *ret_revision) MUST_USE;
+                             int64_t *ret_revision);
 /* The attributes of the directory from which a new file at this key inherits. A new directory passes on what it
  * inherits, so that is the nearest existing one. */
-enum err tree_plan_find_parent(struct tree_plan *plan, struct bytes key, struct arena *arena,
-                               struct attr *ret_attr) MUST_USE;
+enum err tree_plan_find_parent(struct tree_plan *plan, struct bytes key, struct arena *arena, struct attr *ret_attr);
 /* Gives the object at `from` another key. from_changed: this plan writes `from`, and may put another object there. */
 enum err tree_plan_link(struct tree_plan *plan, const struct kv_record *now, struct bytes key, struct bytes from,
-                        bool from_changed) MUST_USE;
+                        bool from_changed);
 void tree_plan_delete(struct tree_plan *plan, const struct kv_record *now);
 /* Deletes a directory, whose key ends in '/', with everything below it. */
 void tree_plan_delete_directory(struct tree_plan *plan, struct bytes directory);

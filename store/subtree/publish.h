@@ -22,4 +22,4 @@ struct tree_publish {
 	struct bytes removal;     /* not empty: the value to record as sync_attr_removal() */
 };
 /* Creates missing directories above the path. Errors: see tree_restore(). */
-enum err tree_publish(struct tree_plan *plan, const struct tree_publish *asked) MUST_USE;
+enum err tree_publish(struct tree_plan *plan, const struct tree_publish *asked);

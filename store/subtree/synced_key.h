@@ -11,10 +11,10 @@ struct synced_key {
 };
 
 /* Borrows from the record, which has only its key for a directory without a marker. */
-enum err synced_key_of(struct kv_view *view, const struct kv_record *record, struct synced_key *ret_key) MUST_USE;
+enum err synced_key_of(struct kv_view *view, const struct kv_record *record, struct synced_key *ret_key);
 /* The key at a revision, also if it does not exist. */
 enum err synced_key_at(struct kv_view *view, struct bytes key, int64_t revision, struct arena *arena,
-                       struct synced_key *ret_key) MUST_USE;
+                       struct synced_key *ret_key);
 /* Whether it exists, and is root's alone. */
 bool synced_key_is_trusted(const struct synced_key *key);
 /* "/a/" for "/a", and the reverse: the store can have both, but a filesystem cannot. */

@@ -33,7 +33,7 @@ enum {
 
 /* Converts "4711", a time or an age (base/when.h) to a revision that can be read. ERR_INVALID, ERR_FUTURE,
  * ERR_COMPACTED (also for a time before the history begins), ERR_CORRUPT, ERR_IO. */
-enum err tree_when(struct kv_view *view, const char *text, int64_t now_ns, int64_t *ret_revision) MUST_USE;
+enum err tree_when(struct kv_view *view, const char *text, int64_t now_ns, int64_t *ret_revision);
 
 /* Reads the records at and below a path at a revision, ordered by key, without values: those after `after` (empty: from
  * the first), at most `max`. With max = TREE_KEYS_MAX + 1, the caller sees whether there are too many. */
@@ -51,11 +51,11 @@ struct tree_records {
 	size_t count;
 };
 enum err tree_read(struct kv_view *view, const struct tree_range *range, struct arena *arena,
-                   struct tree_records *ret_records) MUST_USE;
+                   struct tree_records *ret_records);
 
 /* The effective attr of a single record; for a directory, pass the record of its marker. ERR_CORRUPT,
  * ERR_FORMAT_NEWER. */
-enum err tree_attr(const struct kv_record *record, struct attr *ret_attr) MUST_USE;
+enum err tree_attr(const struct kv_record *record, struct attr *ret_attr);
 
 /* The attributes that a directory had at a revision. The marker is NULL if it had none. If the directory has changed
  * since, its time is that of the marker, or time_ns. */
@@ -64,7 +64,7 @@ struct tree_past {
 	int64_t revision, time_ns;
 };
 enum err tree_directory_attr(const struct tree_past *past, struct bytes directory, const struct kv_record *marker,
-                             struct attr *ret_attr) MUST_USE;
+                             struct attr *ret_attr);
 
 /* The names below a path that a user could see at a revision. */
 struct tree_sight {
@@ -77,7 +77,7 @@ struct tree_sight {
 
 /* *ret_directory is the first directory on the way to the key that hides it; empty: none. A directory is on the way to
  * its own key. Returns the errors of the store. */
-enum err tree_find_hiding(struct tree_sight *sight, struct bytes key, struct bytes *ret_directory) MUST_USE;
+enum err tree_find_hiding(struct tree_sight *sight, struct bytes key, struct bytes *ret_directory);
 /* Only root sees the extended attribute with this name. */
 bool tree_xattr_is_secret(struct bytes name);
 
@@ -149,7 +149,7 @@ void tree_plan_add(struct tree_plan *plan, const struct kv_txn *txn);
  * half of a client's old state is worse than none; ERR_COMPACTED if there are no other files. ERR_NOT_FOUND: nothing
  * was at the path, and nothing is now. ERR_CONFLICT: a file is in the way of the path. ERR_LIMIT, ERR_TOO_LARGE: more
  * than one transaction can hold. ERR_COMPACTED, ERR_FUTURE, ERR_CORRUPT, ERR_FORMAT_NEWER, ERR_IO. */
-enum err tree_restore(struct tree_plan *plan, int64_t revision) MUST_USE;
+enum err tree_restore(struct tree_plan *plan, int64_t revision);
 
 /* A file or directory that the subtree should have. Ordered by key. The key of a directory ends in '/'. */
 struct tree_want {
@@ -205,7 +205,7 @@ struct tree_apply {
 };
 /* Makes the subtree what `whole` wants. Errors: see tree_restore(). ERR_CONFLICT also: a directory is where a file is
  * wanted, or the reverse, and may not be deleted. */
-enum err tree_apply(struct tree_plan *plan, const struct tree_apply *whole) MUST_USE;
+enum err tree_apply(struct tree_plan *plan, const struct tree_apply *whole);
 
 /* Some changes below a directory. All other keys stay as they are. */
 struct tree_amend {
@@ -222,15 +222,15 @@ struct tree_amend {
 	const struct caller *user; /* may do only what the mount allows this user; NULL: everything */
 };
 /* Errors: see tree_restore(). Also ERR_INVALID, ERR_PERMISSION. */
-enum err tree_amend(struct tree_plan *plan, const struct tree_amend *asked) MUST_USE;
+enum err tree_amend(struct tree_plan *plan, const struct tree_amend *asked);
 
 /* Call this on a finished plan whose preview was made at `revision`. ERR_CONFLICT: the plan would overwrite or remove a
  * later change. ERR_COMPACTED: that can no longer be determined. */
-enum err tree_check_shown(struct tree_plan *plan, int64_t revision) MUST_USE;
+enum err tree_check_shown(struct tree_plan *plan, int64_t revision);
 /* The same for a key that the plan depends on, but may not change. It is lent as long as the plan is used. */
-enum err tree_require_key(struct tree_plan *plan, struct bytes key, int64_t revision) MUST_USE;
+enum err tree_require_key(struct tree_plan *plan, struct bytes key, int64_t revision);
 /* The same for everything in a directory, except files that have come and gone since. */
-enum err tree_require_directory(struct tree_plan *plan, struct bytes directory, int64_t revision) MUST_USE;
+enum err tree_require_directory(struct tree_plan *plan, struct bytes directory, int64_t revision);
 
 /* ---- one key ---- */
 
@@ -238,8 +238,8 @@ enum err tree_require_directory(struct tree_plan *plan, struct bytes directory, 
  * reason: other files would be hidden, or a directory would lose its owner and mode. A put also conflicts if a file and
  * a directory would get the same name, or if it would overwrite a symbolic link or a special file. ERR_INVALID: content
  * for a directory. Keys that no file can have may be put and deleted as they are. */
-enum err tree_check_put(struct tree_plan *plan, struct bytes key, bool has_content) MUST_USE;
-enum err tree_check_delete(struct tree_plan *plan, struct bytes key) MUST_USE;
+enum err tree_check_put(struct tree_plan *plan, struct bytes key, bool has_content);
+enum err tree_check_delete(struct tree_plan *plan, struct bytes key);
 /* Adds the put to a plan that tree_check_put() has guarded. A new file gets attributes only if the creator's umask or
  * its directory makes them differ from those of a key without any. The mode in `creator` is ignored. */
-enum err tree_add_put(struct tree_plan *plan, struct kv_put put, struct attr_new creator) MUST_USE;
+enum err tree_add_put(struct tree_plan *plan, struct kv_put put, struct attr_new creator);

@@ -15,18 +15,17 @@
 #include "store/mvcc/edit.h"
 
 /* Refuses commands for their kind, whatever their size: ERR_CORRUPT, ERR_QUOTA. */
-enum err alarm_refuses(const struct state *state, const struct kv_command *command) MUST_USE;
+enum err alarm_refuses(const struct state *state, const struct kv_command *command);
 /* Checks a transaction before it is proposed. ERR_QUOTA: an alarm has set a limit, and as far as this node knows, the
  * transaction would exceed it. */
-enum err alarm_admits(struct kv_view *view, const struct kv_txn *txn) MUST_USE;
+enum err alarm_admits(struct kv_view *view, const struct kv_txn *txn);
 
 /* The next three need a batch whose view has all rows of alarms. They set *ret_changed if they write or delete one. */
 /* Is there space for the change? ERR_QUOTA: undo it. If it would exceed the quota of a store that is nearly
  * full, an alarm is raised. */
-enum err alarm_room(const struct edit *edit, const struct kv_command *command, bool *ret_changed) MUST_USE;
+enum err alarm_room(const struct edit *edit, const struct kv_command *command, bool *ret_changed);
 /* The change is final. Clears alarms if there is space again. */
 void alarm_settle(struct batch *batch, bool *ret_changed);
-enum err alarm_apply(struct batch *batch, const struct kv_command *command, bool *ret_succeeded,
-                     bool *ret_changed) MUST_USE;
+enum err alarm_apply(struct batch *batch, const struct kv_command *command, bool *ret_succeeded, bool *ret_changed);
 /* The member was removed. Clears the alarm about it. */
 void alarm_forget(struct batch *batch, uint64_t member);

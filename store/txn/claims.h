@@ -11,7 +11,7 @@
 #include "store/kv.h"
 
 /* ERR_INVALID, ERR_TOO_LARGE, ERR_LIMIT, ERR_DUPLICATE_KEY. */
-enum err txn_check(const struct kv_txn *txn) MUST_USE;
+enum err txn_check(const struct kv_txn *txn);
 /* Does it read anything but the present state of single keys? */
 bool txn_scans(const struct kv_txn *txn);
 /* Does it put keys with leases? */

@@ -11,7 +11,7 @@
 #include "store/mvcc/batch.h"
 
 /* Can the row with the progress be read? ERR_CORRUPT. */
-enum err convert_check(struct bytes row) MUST_USE;
+enum err convert_check(struct bytes row);
 /* The cluster's version has been raised: there may be something to convert. */
 void convert_begin(struct batch *batch);
 /* Needs a batch without changes. *ret_done: nothing is left. False: there is no new revision, and *change is not

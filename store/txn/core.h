@@ -45,6 +45,6 @@ void store_keep_change(struct store *store, const struct kv_change *change);
 /* Writes the pending changes, makes them visible, and calls the observers. ON_APPLY_THREAD */
 void store_write(struct store *store);
 /* ERR_FORMAT_NEWER: this member does not know the version. ERR_CORRUPT. */
-enum err store_state_decode(const struct store *store, struct bytes row, struct state *ret_state) MUST_USE;
+enum err store_state_decode(const struct store *store, struct bytes row, struct state *ret_state);
 /* Publishes the state of this database, and continues the batch from there. Takes the reference. */
-enum err store_stand_on(struct store *store, struct database *database) MUST_USE;
+enum err store_stand_on(struct store *store, struct database *database);

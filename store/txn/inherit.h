@@ -11,4 +11,4 @@
 struct kv_author inherit_author(const struct edit *edit, struct bytes key, const struct kv_record *record);
 /* Gives a new record the attributes that it inherits, if any. The missing directories above it must pass those on to
  * later keys, so it creates them as folders. ERR_TOO_LARGE, ERR_LIMIT. */
-enum err inherit_attributes(struct edit *edit, struct bytes key, struct kv_record *record) MUST_USE;
+enum err inherit_attributes(struct edit *edit, struct bytes key, struct kv_record *record);

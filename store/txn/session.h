@@ -34,7 +34,7 @@ struct sessions {
 void sessions_init(struct sessions *sessions);
 void sessions_fini(struct sessions *sessions);
 /* Forgets everything, and reads the sessions of the view. ERR_CORRUPT, ERR_IO. */
-enum err sessions_load(struct sessions *sessions, struct kv_view *view) MUST_USE;
+enum err sessions_load(struct sessions *sessions, struct kv_view *view);
 
 enum session_answer {
 	SESSION_NEW,      /* not applied yet */

@@ -27,7 +27,7 @@ struct txn_run {
 /* Executes the transaction of a command. On success, the edit has the changes, and the caller settles it. After an
  * error, the caller undoes it. If txn_scans(), the batch must not be dirty. */
 enum err txn_execute(struct edit *edit, const struct kv_command *command, struct arena *results,
-                     struct kv_result *ret_result) MUST_USE;
+                     struct kv_result *ret_result);
 /* Judges the command's caller by the state between two commands. */
 struct judge batch_judge(struct batch *batch, const struct caller *caller);
 
@@ -39,7 +39,7 @@ struct comparer {
 };
 /* Evaluates one compare on the batch's state. ERR_PERMISSION. */
 enum err compare_holds(struct batch *batch, const struct comparer *comparer, const struct kv_compare *compare,
-                       bool *ret_holds) MUST_USE;
+                       bool *ret_holds);
 /* Evaluates a compare on a view, in pieces. This is the progress; begins as zeros. */
 struct comparing {
 	struct scan scan;
@@ -48,7 +48,7 @@ struct comparing {
 /* Reads about *bytes more, and subtracts the cost. *ret_done: *ret_holds is final. ERR_CORRUPT, ERR_IO,
  * ERR_PERMISSION. */
 enum err compare_step(const struct comparer *comparer, const struct kv_compare *compare, struct comparing *comparing,
-                      size_t *bytes, bool *ret_holds, bool *ret_done) MUST_USE;
+                      size_t *bytes, bool *ret_holds, bool *ret_done);
 void comparing_end(struct comparing *comparing); /* after any step */
 /* The id for a put of the key: that of its record, or a new one. A marker and its directory are one object, whichever
  * of them came first. */
@@ -57,4 +57,4 @@ uint64_t slot_id(struct batch *batch, const struct slot *slot);
  * there is none below a top directory (enum kv_top). */
 bool directory_opens(struct batch *batch, struct bytes prefix, bool at_top);
 /* KV_MOVE and KV_EXCHANGE. */
-enum err move_execute(struct edit *edit, const struct kv_op *op, int64_t *ret_count) MUST_USE;
+enum err move_execute(struct edit *edit, const struct kv_op *op, int64_t *ret_count);

@@ -31,7 +31,7 @@ bool cluster_error_passes(enum err err);
 
 /* Also asks for the status, which is in the arena. */
 enum err cluster_open(const struct invocation *invocation, struct arena *arena, struct cluster *ret_cluster,
-                      struct problem *ret_problem) MUST_USE;
+                      struct problem *ret_problem);
 void cluster_close(struct cluster *cluster);
 
 struct cluster_call {
@@ -42,7 +42,7 @@ struct cluster_call {
 };
 /* Makes one call to the node. `ret_response` is the address of a pointer, and the response is in the call's arena. */
 enum err cluster_ask(struct cluster *cluster, const struct cluster_call *call, void *ret_response,
-                     struct problem *problem) MUST_USE;
+                     struct problem *problem);
 
 struct cluster_listing {
 	const struct synced *synced;
@@ -60,13 +60,12 @@ struct cluster_listing {
 /* Reads only contents whose revision is new. A removed name keeps a stamp while it has a base: save it.
  * ERR_STALE_SESSION: the status is that of another cluster, so open the connection again.
  * ERR_WRONG_CLUSTER: the cluster was rolled back since that earlier listing. */
-enum err cluster_list(struct cluster *cluster, const struct cluster_listing *listing,
-                      struct problem *ret_problem) MUST_USE;
+enum err cluster_list(struct cluster *cluster, const struct cluster_listing *listing, struct problem *ret_problem);
 /* Whether revisions of the cluster with this id are valid in this one: base/lineage.h. */
 bool cluster_continues(const struct cluster *cluster, const char *former_id);
 /* Reads the content that the key had at the last listing. */
 enum err cluster_read(struct cluster *cluster, const char *key, struct arena *arena, struct bytes *ret_content,
-                      struct problem *ret_problem) MUST_USE;
+                      struct problem *ret_problem);
 
 /* Names to send in one revision, ascending. */
 struct cluster_change {
@@ -80,8 +79,7 @@ struct cluster_change {
 	Etcfs__Control__Author *login; /* as in SyncSendRequest */
 };
 /* Sets the cluster's side of the names. ERR_CONFLICT: one of them has changed since the listing. */
-enum err cluster_send(struct cluster *cluster, const struct cluster_change *change,
-                      struct problem *ret_problem) MUST_USE;
+enum err cluster_send(struct cluster *cluster, const struct cluster_change *change, struct problem *ret_problem);
 
 struct cluster_marking {
 	const char *key;
@@ -91,5 +89,4 @@ struct cluster_marking {
 	Etcfs__Control__Author *login; /* as in SyncSendRequest */
 };
 /* Changes the attributes of a key in place. ERR_CONFLICT: the key has changed since the listing. */
-enum err cluster_mark(struct cluster *cluster, const struct cluster_marking *marking,
-                      struct problem *ret_problem) MUST_USE;
+enum err cluster_mark(struct cluster *cluster, const struct cluster_marking *marking, struct problem *ret_problem);

@@ -17,4 +17,4 @@
 struct bytes lists_key(const char *member, struct arena *arena);
 /* Writes only if the record has to change. It does nothing on a node that cannot write, on another machine's node, and
  * for a list with a mistake. */
-enum err lists_store(struct cluster *cluster, const struct synced_list *list, struct problem *ret_problem) MUST_USE;
+enum err lists_store(struct cluster *cluster, const struct synced_list *list, struct problem *ret_problem);

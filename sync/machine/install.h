@@ -31,14 +31,14 @@ struct install {
 
 /* Removes the slots, which the saved state must not name any more. */
 void install_clear(const struct install *install);
-enum err install_begin(const struct install *install, struct problem *ret_problem) MUST_USE;
+enum err install_begin(const struct install *install, struct problem *ret_problem);
 /* Makes the cluster's version of the name ready to replace `old`. ERR_NOT_FOUND: its owner does not exist here, or it
  * cannot get its SELinux label; other names are not affected. */
 enum err install_stage(const struct install *install, struct name *name, const struct version *old,
-                       struct bytes content, struct problem *ret_problem) MUST_USE;
+                       struct bytes content, struct problem *ret_problem);
 const char *install_slot(const struct install *install, const struct name *name, struct arena *arena);
 /* Makes the slots durable. */
-enum err install_end_staging(const struct install *install, struct problem *ret_problem) MUST_USE;
+enum err install_end_staging(const struct install *install, struct problem *ret_problem);
 /* Installs all staged names. Afterwards, each of them is done, or held, or waits because its file has changed. */
 void install_finish(struct install *install);
 /* Hard-links the file as `path` below the directory *kept. If *kept is NULL, it becomes a new directory in SYNCED_KEPT.

@@ -15,9 +15,8 @@
 
 /* `known` is where earlier rounds have found the path. ret_location is also set after a failure. */
 enum err location_find(const struct synced *synced, const struct location *known, struct arena *arena,
-                       struct location *ret_location, struct problem *ret_problem) MUST_USE;
+                       struct location *ret_location, struct problem *ret_problem);
 /* Fails unless the path is still where location_find() has found it. */
-enum err location_confirm(const struct synced *synced, const struct location *location,
-                          struct problem *ret_problem) MUST_USE;
+enum err location_confirm(const struct synced *synced, const struct location *location, struct problem *ret_problem);
 /* The deepest existing directory at or above the path. */
 const char *location_directory(const char *path, struct arena *arena);

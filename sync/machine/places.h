@@ -6,7 +6,6 @@
 #include "client/terminal/invocation.h"
 
 /* Call this before a listing. Fails if the synced path as a whole belongs to the node. */
-enum err places_find(const struct invocation *invocation, const struct synced *synced,
-                     struct problem *ret_problem) MUST_USE;
+enum err places_find(const struct invocation *invocation, const struct synced *synced, struct problem *ret_problem);
 /* Whether the last places_find() has found that this path belongs to the node. */
 bool places_have(const char *path);

@@ -33,12 +33,12 @@ bool spare_is_used_up(const char *spares, size_t file_count);
 
 /* Opens a spare file for writing exactly `size` bytes. The caller then renames or removes it. Only root can access the
  * file. Returns -1 after an error. */
-int spare_open(const char *spares, size_t size, struct arena *arena, const char **ret_path) MUST_USE;
+[[nodiscard]] int spare_open(const char *spares, size_t size, struct arena *arena, const char **ret_path);
 /* Writes the content into a spare file, and renames that file to `path`. Its mode is 0600, and the caller has to fsync
  * it. On failure, returns false and sets errno. */
-bool spare_write(const char *spares, const char *path, struct bytes content) MUST_USE;
+[[nodiscard]] bool spare_write(const char *spares, const char *path, struct bytes content);
 /* Like mkdirat(2) with mode 0700, but uses a spare if the disk is full. On failure, sets errno. */
-bool spare_make_directory(const char *spares, int directory, const char *name) MUST_USE;
+[[nodiscard]] bool spare_make_directory(const char *spares, int directory, const char *name);
 /* Like file_replace() with mode 0600, but uses a spare if the disk is full. The replaced file then becomes a spare, so
  * a file can be saved any number of times. */
-enum err spare_replace(const char *spares, const char *path, struct bytes content) MUST_USE;
+enum err spare_replace(const char *spares, const char *path, struct bytes content);

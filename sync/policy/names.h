@@ -222,7 +222,7 @@ void names_sort(struct names *names);
 bool names_have(const struct names *names, bool (*is)(const struct name *name));
 size_t names_count(const struct names *names, bool (*is)(const struct name *name));
 /* Call this for each name that a listing finds. Fails above NAMES_MAX. */
-enum err names_count_listed(struct names *names, enum side side, struct problem *ret_problem) MUST_USE;
+enum err names_count_listed(struct names *names, enum side side, struct problem *ret_problem);
 /* The directory that has the name of a file, or the reverse. NULL: there is none. */
 struct name *names_find_namesake(const struct names *names, const struct name *name);
 

@@ -38,5 +38,4 @@ struct checker {
 };
 
 /* `step` is STEP_PUBLISH, or STEP_APPLY after staging. */
-enum err trial_check(const struct policy *policy, enum step step, struct checker *checker,
-                     struct problem *ret_problem) MUST_USE;
+enum err trial_check(const struct policy *policy, enum step step, struct checker *checker, struct problem *ret_problem);

@@ -6,20 +6,20 @@
 
 /* ---- listing.c: gathers the facts about both sides ---- */
 
-enum err listing_local(struct round *round, struct problem *ret_problem) MUST_USE;
-enum err listing_cluster(struct round *round, struct problem *ret_problem) MUST_USE;
+enum err listing_local(struct round *round, struct problem *ret_problem);
+enum err listing_cluster(struct round *round, struct problem *ret_problem);
 
 /* ---- publish.c and apply.c: afterwards, each step in that direction is done, held or waiting ---- */
 
-enum err publish_steps(struct round *round, struct problem *ret_problem) MUST_USE;
-enum err apply_steps(struct round *round, struct problem *ret_problem) MUST_USE;
+enum err publish_steps(struct round *round, struct problem *ret_problem);
+enum err apply_steps(struct round *round, struct problem *ret_problem);
 
 /* ---- commands.c: checks and reloads ---- */
 
 /* ERR_BUSY: the service runs this round, and the path was paused, removed or added again meanwhile. */
-enum err commands_confirm_options(const struct round *round, struct problem *ret_problem) MUST_USE;
+enum err commands_confirm_options(const struct round *round, struct problem *ret_problem);
 /* Holds the steps that fail the checks: STEP_PUBLISH, or STEP_APPLY after staging. */
-enum err commands_check(struct round *round, enum step step, struct problem *ret_problem) MUST_USE;
+enum err commands_check(struct round *round, enum step step, struct problem *ret_problem);
 /* Whether the local files pass their checks. A failure is the state's trouble. */
 bool commands_may_reload(struct round *round);
 /* If one is due, and the files pass their checks. A failure is the state's trouble. */
@@ -38,10 +38,10 @@ void commands_judge_standby(struct round *round);
 /* ---- tests.c: carries out what sync/policy/verify.h decides ---- */
 
 /* After the state is loaded: completes a revert that a crash has interrupted. */
-enum err tests_resume(struct round *round, struct problem *ret_problem) MUST_USE;
+enum err tests_resume(struct round *round, struct problem *ret_problem);
 /* After the local listing: acts on the result of the probe. */
-enum err tests_use_result(struct round *round, struct problem *ret_problem) MUST_USE;
+enum err tests_use_result(struct round *round, struct problem *ret_problem);
 /* After the checks: the steps of this kind wait unless they may be made now. Begins to test them. */
-enum err tests_admit(struct round *round, enum step step, struct problem *ret_problem) MUST_USE;
+enum err tests_admit(struct round *round, enum step step, struct problem *ret_problem);
 /* Before the reload. */
-enum err tests_end_round(struct round *round, struct problem *ret_problem) MUST_USE;
+enum err tests_end_round(struct round *round, struct problem *ret_problem);

@@ -26,4 +26,4 @@ Etcfs__Control__Followed *report_describe(const struct round *round, const Etcfs
 void report_note(struct report *report, size_t place, const struct synced *synced, struct bytes outcome);
 /* For a request on this connection. Lent until the next change. */
 Etcfs__Control__Follower *report_follower(struct report *report, const struct client *client, struct arena *arena);
-enum err report_send(struct report *report, struct cluster *cluster, struct problem *ret_problem) MUST_USE;
+enum err report_send(struct report *report, struct cluster *cluster, struct problem *ret_problem);

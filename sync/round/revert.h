@@ -12,10 +12,9 @@
 #include "sync/round/round.h"
 
 /* Keeps a copy of the version that this side has. */
-enum err revert_save_copy(struct round *round, const struct name *name, enum side side,
-                          struct problem *ret_problem) MUST_USE;
+enum err revert_save_copy(struct round *round, const struct name *name, enum side side, struct problem *ret_problem);
 /* Keeps a copy of each base. If the round has listed all files, it also deletes the copies that are not needed. */
-enum err revert_save_bases(struct round *round, struct problem *ret_problem) MUST_USE;
+enum err revert_save_bases(struct round *round, struct problem *ret_problem);
 void revert_remove_copies(const struct synced *synced);
 
 /* The space that a round needs to save the state, and to revert the change that is being tested. */
@@ -28,4 +27,4 @@ void revert_make_room(struct round *round);
 void revert_warn_of_spares(struct round *round);
 
 /* Carries out the swap that the saved state names. SWAP_TO_NEW puts back only local edits. */
-enum err revert_swap(struct round *round, struct problem *ret_problem) MUST_USE;
+enum err revert_swap(struct round *round, struct problem *ret_problem);

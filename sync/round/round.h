@@ -83,10 +83,10 @@ void round_fini(struct round *round);
 /* Completes a crashed round, and forgets the path. If a round is running, ROUND_SKIPS leaves the state for the next
  * `add` to remove. */
 enum round_patience { ROUND_WAITS, ROUND_SKIPS };
-enum err round_forget(const struct synced *synced, enum round_patience patience, struct problem *ret_problem) MUST_USE;
+enum err round_forget(const struct synced *synced, enum round_patience patience, struct problem *ret_problem);
 /* Stops reporting the replaced local changes at and below a name, and counts them. */
 enum err round_acknowledge(const struct synced *synced, const char *below, size_t *ret_count,
-                           struct problem *ret_problem) MUST_USE;
+                           struct problem *ret_problem);
 
 /* ---- status.c: where a round stands ---- */
 

@@ -6,7 +6,7 @@
 #include "client/terminal/invocation.h"
 
 /* Returns only with an error. */
-enum err serve_run(const struct invocation *invocation, struct problem *ret_problem) MUST_USE;
+enum err serve_run(const struct invocation *invocation, struct problem *ret_problem);
 
 /* Whether it runs on this machine. */
 bool serve_is_running(void);

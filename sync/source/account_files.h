@@ -10,12 +10,12 @@
 /* ---- accounts_file.c: reading and replacing files ---- */
 
 /* The lock of lckpwdf(3), without its wait of 15 s. `type` is F_RDLCK or F_WRLCK. */
-enum err accounts_lock(short type, int *ret_fd, struct problem *ret_problem) MUST_USE;
+enum err accounts_lock(short type, int *ret_fd, struct problem *ret_problem);
 enum err accounts_read_table(enum table_kind kind, struct arena *arena, struct accounts_table *ret_table,
-                             struct problem *ret_problem) MUST_USE;
+                             struct problem *ret_problem);
 /* Replaces an existing file atomically, and keeps its owner, mode and extended attributes. `spares` is as in
  * sync/machine/spare.h. Returns 0 or an errno. */
-int accounts_replace_file(const char *path, struct bytes text, const char *spares) MUST_USE;
+[[nodiscard]] int accounts_replace_file(const char *path, struct bytes text, const char *spares);
 /* NULL: it is not a regular file, or cannot be read. */
 char *accounts_read_text(const char *path, struct arena *arena);
 /* The next word of a line, or "". It moves *line past the word. */
@@ -26,9 +26,8 @@ uint64_t accounts_login_setting(const char *key, uint64_t usual);
 /* ---- accounts_list.c: the scope ---- */
 
 /* These two are operations of struct source_kind. The first takes the files' lock; ERR_BUSY: somebody else has it. */
-enum err accounts_list(struct source *source, struct circumstances *circumstances,
-                       struct problem *ret_problem) MUST_USE;
-enum err accounts_complete(struct source *source, struct problem *ret_problem) MUST_USE;
+enum err accounts_list(struct source *source, struct circumstances *circumstances, struct problem *ret_problem);
+enum err accounts_complete(struct source *source, struct problem *ret_problem);
 /* Describes damage to one of the four files. NULL: there is none. */
 const char *accounts_find_damage(const struct accounts *accounts);
 

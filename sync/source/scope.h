@@ -22,7 +22,6 @@ struct scope {
 /* Before the listings. False: the round has to list everything. */
 bool scope_narrow(struct scope *scope, struct state *state);
 /* Makes the round begin again. Returns ERR_BUSY. */
-enum err scope_widen(struct scope *scope, struct problem *ret_problem) MUST_USE;
+enum err scope_widen(struct scope *scope, struct problem *ret_problem);
 /* After gathering facts with this result. Returns the result for the round. */
-enum err scope_verify(struct scope *scope, const struct names *names, enum err err,
-                      struct problem *ret_problem) MUST_USE;
+enum err scope_verify(struct scope *scope, const struct names *names, enum err err, struct problem *ret_problem);

@@ -95,10 +95,10 @@ extern const struct questions source_questions;
 
 /* The content that the listing has found. ERR_BUSY: it has changed since. */
 enum err source_content(struct source *source, const struct name *name, enum side side, struct arena *arena,
-                        struct bytes *ret_content, struct problem *ret_problem) MUST_USE;
+                        struct bytes *ret_content, struct problem *ret_problem);
 /* As in struct watcher; 0 without one. */
 uint64_t source_unrest_ms(const struct source *source);
 /* Returns ERR_BUSY. */
-enum err source_is_changing(struct problem *ret_problem) MUST_USE;
+enum err source_is_changing(struct problem *ret_problem);
 /* Returns `err`, and records the cause if that is an error. */
-enum err source_blame(struct source *source, enum cause_code code, enum err err) MUST_USE;
+enum err source_blame(struct source *source, enum cause_code code, enum err err);

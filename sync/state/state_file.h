@@ -11,19 +11,19 @@ int state_open_lock(const char *name, struct problem *ret_problem);
 
 /* A path without a file has an empty state. The state needs names_fini() even after an error. */
 enum err state_load(const struct synced *synced, struct arena *arena, struct state *ret_state,
-                    struct problem *ret_problem) MUST_USE;
+                    struct problem *ret_problem);
 /* The same for a round about a few files, so that its cost hardly depends on the others. `names` gets those of
  * `changes`, all directories and all that is unfinished, and another file if there is one. NULL loads everything. */
 enum err state_load_some(const struct synced *synced, const struct changes *changes, struct arena *arena,
-                         struct state *ret_state, struct problem *ret_problem) MUST_USE;
+                         struct state *ret_state, struct problem *ret_problem);
 /* Loads only the directories and the files that are not settled. */
 enum err state_load_unsettled(const struct synced *synced, struct arena *arena, struct state *ret_state,
-                              struct problem *ret_problem) MUST_USE;
+                              struct problem *ret_problem);
 /* Writes nothing if the file is the same. */
-enum err state_save(const struct synced *synced, struct state *state, struct problem *ret_problem) MUST_USE;
+enum err state_save(const struct synced *synced, struct state *state, struct problem *ret_problem);
 /* Changes only the trouble in the file, and records whether the path was exposed to other users. */
 enum err state_save_trouble(const struct synced *synced, struct cause trouble, bool is_exposed, const char *spares,
-                            struct problem *ret_problem) MUST_USE;
+                            struct problem *ret_problem);
 void state_remove(const struct synced *synced);
 
 /* A full disk has no room for a new state file. So that fact is recorded in the inode of the path's lock file. */

@@ -86,7 +86,7 @@ bool history_has_effect(const struct history_op *op);
  */
 /* INVALID: *ret_line is the number of the bad line, and *ret_why is the reason (static). IO: the file cannot be
  * read. */
-enum err history_parse(struct history *history, FILE *file, size_t *ret_line, const char **ret_why) MUST_USE;
+enum err history_parse(struct history *history, FILE *file, size_t *ret_line, const char **ret_why);
 /* Prints a line without its newline. */
 void history_print(const struct history *history, const struct history_op *op, FILE *file);
 void history_print_symbol(const struct history *history, uint64_t symbol, FILE *file);

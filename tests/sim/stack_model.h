@@ -43,7 +43,7 @@ uint64_t model_number(const struct kv_txn *txn); /* of its command; 0: none */
 /* The command takes effect now. False: the change is not what it should do. */
 bool model_apply(struct model_command *command, const struct kv_change *change);
 
-enum err model_read(struct kv_view *view, unsigned key, struct arena *arena, struct kv_record *ret_record) MUST_USE;
+enum err model_read(struct kv_view *view, unsigned key, struct arena *arena, struct kv_record *ret_record);
 /* The number of the command that put this record; record NULL: 0. */
 uint64_t model_number_of(const struct kv_record *record);
 /* Whether the key had this value at this index; record NULL: no value. */

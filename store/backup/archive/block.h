@@ -57,6 +57,6 @@ struct block_reader;
 struct block_reader *block_reader_new(struct source *source, uint64_t file);
 void block_reader_free(struct block_reader *reader); /* may be NULL */
 /* ERR_CORRUPT: there is no such block. ERR_IO. */
-enum err block_read(struct block_reader *reader, uint64_t offset, struct block *ret_block) MUST_USE;
+enum err block_read(struct block_reader *reader, uint64_t offset, struct block *ret_block);
 /* The key of the next row, and the size of its value. ERR_CORRUPT. */
-enum err block_read_row_head(struct cursor *content, struct dump_row *ret_row) MUST_USE;
+enum err block_read_row_head(struct cursor *content, struct dump_row *ret_row);

@@ -15,7 +15,7 @@ enum {
 /* The head: the line and the version, then the id of the file. */
 enum { FACTS_HEAD_BYTES = 32 + 8 + 8 };
 void facts_write_head(uint64_t file, struct buffer *buffer);
-enum err facts_read_head(struct bytes head, uint64_t *ret_file, struct problem *ret_problem) MUST_USE;
+enum err facts_read_head(struct bytes head, uint64_t *ret_file, struct problem *ret_problem);
 
 struct facts {
 	struct backup_about about; /* without the numbers of the first row, which has the state */
@@ -23,8 +23,8 @@ struct facts {
 	uint64_t rows[DUMP_PARTS];
 };
 void facts_write(const struct facts *facts, struct buffer *buffer);
-enum err facts_read(struct bytes content, struct facts *ret_facts) MUST_USE;
+enum err facts_read(struct bytes content, struct facts *ret_facts);
 
 /* The tail: the offset of the block of facts, and a checksum. `place`: of the tail. */
 void tail_write(struct block_place place, uint64_t facts, struct buffer *buffer);
-enum err tail_read(struct block_place place, const uint8_t tail[TAIL_BYTES], uint64_t *ret_facts) MUST_USE;
+enum err tail_read(struct block_place place, const uint8_t tail[TAIL_BYTES], uint64_t *ret_facts);

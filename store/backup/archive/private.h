@@ -19,9 +19,9 @@ struct archive {
 /* From the first row on; freed with rows_fini(). */
 void archive_rows(struct archive *archive, struct rows *ret_rows);
 /* The same, and reads the first row, which has the state. Free the rows also after an error. */
-enum err archive_summary(struct archive *archive, struct rows *ret_rows, struct dump_summary *ret_summary) MUST_USE;
+enum err archive_summary(struct archive *archive, struct rows *ret_rows, struct dump_summary *ret_summary);
 /* Tells the listener how far the rows are read, once for each block. ERR_CANCELED, with the problem. */
 enum err archive_tell(const struct archive *archive, const struct rows *rows, uint64_t *told,
-                      const struct backup_listener *listener, struct problem *ret_problem) MUST_USE;
+                      const struct backup_listener *listener, struct problem *ret_problem);
 /* Explains why the rows cannot be read, and returns the error. */
-enum err archive_problem(const struct rows *rows, enum err err, struct problem *ret_problem) MUST_USE;
+enum err archive_problem(const struct rows *rows, enum err err, struct problem *ret_problem);

@@ -62,6 +62,6 @@ struct bolt {
 	struct bolt_meta meta;
 };
 /* Reads the metas. ERR_FORMAT_NEWER. Each error comes with the problem. */
-enum err bolt_open(struct source *source, struct bolt *ret_bolt, struct problem *ret_problem) MUST_USE;
+enum err bolt_open(struct source *source, struct bolt *ret_bolt, struct problem *ret_problem);
 /* Do the first bytes of a file say that it is one? */
 bool bolt_is(struct bytes head);

@@ -19,4 +19,4 @@ struct gather *gather_new(struct kv_view *view, const struct backup_wish *wish, 
                           struct layout *layout);
 void gather_free(struct gather *gather); /* may be NULL */
 /* Works for some milliseconds. *ret_done: the layout is finished. ERR_CORRUPT, ERR_IO, ERR_NO_SPACE. */
-enum err gather_step(struct gather *gather, bool *ret_done) MUST_USE;
+enum err gather_step(struct gather *gather, bool *ret_done);

@@ -12,10 +12,10 @@ struct heap {
 };
 
 /* ERR_NO_SPACE, ERR_PERMISSION, ERR_IO. Free it with heap_close() in any case. */
-enum err heap_open(struct heap *heap, const char *directory) MUST_USE;
+enum err heap_open(struct heap *heap, const char *directory);
 void heap_close(struct heap *heap);
 /* ERR_NO_SPACE, ERR_IO. */
-enum err heap_append(struct heap *heap, struct bytes bytes) MUST_USE;
+enum err heap_append(struct heap *heap, struct bytes bytes);
 /* Before the first heap_read(). */
-enum err heap_flush(struct heap *heap) MUST_USE;
-enum err heap_read(const struct heap *heap, uint64_t offset, uint8_t *to, size_t size) MUST_USE;
+enum err heap_flush(struct heap *heap);
+enum err heap_read(const struct heap *heap, uint64_t offset, uint8_t *to, size_t size);

@@ -23,14 +23,14 @@ struct page_element {
 void page_init(struct page *page, const struct bolt *bolt);
 void page_fini(struct page *page);
 /* ERR_CORRUPT, ERR_IO, as below. */
-enum err page_load(struct page *page, uint64_t id) MUST_USE;
+enum err page_load(struct page *page, uint64_t id);
 /* A page inside the value of a bucket. */
-enum err page_load_inline(struct page *page, struct bytes bytes) MUST_USE;
+enum err page_load_inline(struct page *page, struct bytes bytes);
 bool page_is_branch(const struct page *page);
 /* `index` is below head.count. */
-enum err page_element(const struct page *page, uint32_t index, struct page_element *ret_element) MUST_USE;
+enum err page_element(const struct page *page, uint32_t index, struct page_element *ret_element);
 /* Lent until the next call. */
-enum err page_key(struct page *page, const struct page_element *element, struct bytes *ret_key) MUST_USE;
+enum err page_key(struct page *page, const struct page_element *element, struct bytes *ret_key);
 /* Also ERR_TOO_LARGE: no record here can have this size. */
 enum err page_value(const struct page *page, const struct page_element *element, struct arena *arena,
-                    struct bytes *ret_value) MUST_USE;
+                    struct bytes *ret_value);

@@ -37,18 +37,18 @@ struct etcd_revision {
 bool etcd_read_revision(struct bytes key, struct etcd_revision *ret_revision);
 
 /* A record as it is in the file, without attributes. Of a deletion, only the key. In the arena. ERR_CORRUPT. */
-enum err etcd_read_record(struct bytes value, struct arena *arena, struct kv_record *ret_record) MUST_USE;
+enum err etcd_read_record(struct bytes value, struct arena *arena, struct kv_record *ret_record);
 /* The newest record of a key that exists. */
 enum err etcd_record(struct etcd *etcd, const struct index_entry *entry, struct arena *arena,
-                     struct kv_record *ret_record) MUST_USE;
+                     struct kv_record *ret_record);
 /* Reads all of the file once, for the index and for what it says of itself. */
-enum err etcd_scan(struct etcd *etcd) MUST_USE;
+enum err etcd_scan(struct etcd *etcd);
 /* Not a key of etcfs's own. */
 bool etcd_is_shown(const struct index_entry *entry);
 /* The problem of a damaged file, and of others. */
-enum err etcd_problem(enum err err, struct problem *ret_problem) MUST_USE;
+enum err etcd_problem(enum err err, struct problem *ret_problem);
 /* Tells the listener. ERR_CANCELED. */
 enum err etcd_tell(const struct backup_listener *listener, struct backup_progress progress,
-                   struct problem *ret_problem) MUST_USE;
+                   struct problem *ret_problem);
 /* A message from the arena. NULL: it is not valid. */
 void *etcd_unpack(const ProtobufCMessageDescriptor *type, struct bytes value, struct arena *arena);

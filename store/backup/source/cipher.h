@@ -22,7 +22,7 @@ enum {
 
 struct cipher;
 /* Whether OpenSSL can encrypt with this passphrase. Takes a few milliseconds. ERR_INVALID with the problem. */
-enum err cipher_check(struct bytes passphrase, struct problem *ret_problem) MUST_USE;
+enum err cipher_check(struct bytes passphrase, struct problem *ret_problem);
 /* For a new file: the salt is random. cipher_check() has accepted the passphrase. */
 struct cipher *cipher_new(struct bytes passphrase, unsigned cost);
 /* Do the first bytes of a file say that it is encrypted? */
@@ -30,7 +30,7 @@ bool cipher_is(struct bytes head);
 /* For the file that begins with these bytes. ERR_INVALID: the passphrase is missing or wrong, or OpenSSL refuses an
  * algorithm; ERR_CORRUPT; ERR_FORMAT_NEWER. */
 enum err cipher_read(struct bytes head, struct bytes passphrase, struct cipher **ret_cipher,
-                     struct problem *ret_problem) MUST_USE;
+                     struct problem *ret_problem);
 void cipher_free(struct cipher *cipher); /* may be NULL */
 struct bytes cipher_head(const struct cipher *cipher);
 

@@ -15,13 +15,13 @@ typedef enum err source_check(struct bytes head, struct problem *ret_problem);
  * wrong, or there is one for a plain file; ERR_FORMAT_NEWER; ERR_CORRUPT: the file is sealed, and cut.
  * check_plain may be NULL. */
 enum err source_open(const char *path, struct bytes passphrase, source_check *check_plain, struct source **ret_source,
-                     struct problem *ret_problem) MUST_USE;
+                     struct problem *ret_problem);
 void source_close(struct source *source); /* may be NULL */
 
 uint64_t source_size(const struct source *source); /* of the content */
 bool source_is_sealed(const struct source *source);
 /* Reads exactly `size` bytes. ERR_CORRUPT: the file ends before, or its seal is broken. ERR_IO. */
-enum err source_read(struct source *source, uint64_t offset, void *to, size_t size) MUST_USE;
+enum err source_read(struct source *source, uint64_t offset, void *to, size_t size);
 
 /* Whether OpenSSL can encrypt a new file with this passphrase. ERR_INVALID with the problem. */
-enum err source_check_passphrase(struct bytes passphrase, struct problem *ret_problem) MUST_USE;
+enum err source_check_passphrase(struct bytes passphrase, struct problem *ret_problem);

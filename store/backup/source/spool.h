@@ -7,4 +7,4 @@
 #include "base/problem.h"
 
 /* `head`: the bytes that were read from it already. ERR_NO_SPACE, ERR_PERMISSION, ERR_IO. */
-enum err spool_copy(struct bytes head, int from, int *ret_fd, struct problem *ret_problem) MUST_USE;
+enum err spool_copy(struct bytes head, int from, int *ret_fd, struct problem *ret_problem);

@@ -22,7 +22,7 @@ struct cluster {
 void cluster_init(struct cluster *cluster, size_t count); /* starts no node */
 void cluster_fini(struct cluster *cluster);               /* stops all nodes, and removes all files */
 struct replica_options cluster_options(struct cluster *cluster, size_t node);
-enum err cluster_try_start(struct cluster *cluster, size_t node) MUST_USE;
+enum err cluster_try_start(struct cluster *cluster, size_t node);
 void cluster_start(struct cluster *cluster, size_t node);
 void cluster_start_all(struct cluster *cluster);
 void cluster_stop(struct cluster *cluster, size_t node);
@@ -31,7 +31,7 @@ size_t cluster_leader(struct cluster *cluster);
 
 uint64_t cluster_soon(void); /* a deadline that a healthy cluster meets */
 void cluster_pause(void);    /* pause between two checks of something that changes on its own */
-enum err cluster_put(struct replica *replica, const char *key, const char *value, int64_t *ret_revision) MUST_USE;
+enum err cluster_put(struct replica *replica, const char *key, const char *value, int64_t *ret_revision);
 /* The number in a key's value after a barrier; -1: the key does not exist. */
 long cluster_get(struct replica *replica, const char *key);
 void cluster_status(struct replica *replica, struct arena *arena, struct replica_status *ret_status);

@@ -82,37 +82,37 @@ static void a_lease_ends_whose_key_is_lost(void **state)
 
 static void put_one(struct fixture *f)
 {
-	fixture_put(f, "/d/x", "2");
+	(void)fixture_put(f, "/d/x", "2");
 }
 
 static void delete_one(struct fixture *f)
 {
-	fixture_delete(f, "/d/x");
+	(void)fixture_delete(f, "/d/x");
 }
 
 static void delete_all(struct fixture *f)
 {
-	fixture_op(f, (struct kv_op)DELETE(.range = {B("/"), B("0")}));
+	(void)fixture_op(f, (struct kv_op)DELETE(.range = {B("/"), B("0")}));
 }
 
 static void move_one(struct fixture *f)
 {
-	fixture_op(f, (struct kv_op)MOVE("/d/x", "/d/y"));
+	(void)fixture_op(f, (struct kv_op)MOVE("/d/x", "/d/y"));
 }
 
 static void move_all(struct fixture *f)
 {
-	fixture_op(f, (struct kv_op)MOVE("/d/", "/e/"));
+	(void)fixture_op(f, (struct kv_op)MOVE("/d/", "/e/"));
 }
 
 static void link_one(struct fixture *f)
 {
-	fixture_op(f, (struct kv_op)LINK("/d/x", "/d/y"));
+	(void)fixture_op(f, (struct kv_op)LINK("/d/x", "/d/y"));
 }
 
 static void end_lease(struct fixture *f)
 {
-	fixture_revoke(f, 5);
+	(void)fixture_revoke(f, 5);
 }
 
 /* Nothing of the change is written or shown, and a snapshot of another member ends the trouble. */
@@ -169,9 +169,9 @@ static void nothing_is_applied_to_a_state_that_cannot_be_compacted(void **state)
 	assert_int_equal(fixture_put(f, "/d", "1"), ERR_OK);
 	fixture_damage(f, FAMILY_HEAD);
 	for (int i = 0; i < FLUSHES_MAX && !store_is_unreadable(f->store); i++) {
-		fixture_op(f, (struct kv_op)PUT(.key = B("/a")));
+		(void)fixture_op(f, (struct kv_op)PUT(.key = B("/a")));
 		if (!store_is_unreadable(f->store))
-			fixture_op(f, (struct kv_op)PUT(.key = B("/z")));
+			(void)fixture_op(f, (struct kv_op)PUT(.key = B("/z")));
 		struct kv_view *view = kv_view_open(f->kv);
 		database_flush(view->database);
 		kv_view_close(view);

@@ -114,10 +114,11 @@ static void a_new_member_may_want_no_vote(void **state)
 
 static void a_joiner_that_asks_again_is_the_same_one(void **state)
 {
-	make((struct replica_change){.kind = REPLICA_ADD, .name = "n4", .peer_urls = "tcp://d:1", .claim = CLAIM});
+	(void)make(
+	    (struct replica_change){.kind = REPLICA_ADD, .name = "n4", .peer_urls = "tcp://d:1", .claim = CLAIM});
 	assert_nothing_to_do(4);
 	/* The claim identifies the joiner, wherever it has moved. */
-	make((struct replica_change){.kind = REPLICA_ADD, .name = "x", .peer_urls = "tcp://x:1", .claim = CLAIM});
+	(void)make((struct replica_change){.kind = REPLICA_ADD, .name = "x", .peer_urls = "tcp://x:1", .claim = CLAIM});
 	assert_nothing_to_do(4);
 }
 
@@ -165,7 +166,7 @@ static void a_replacement_may_have_the_name_and_address_of_the_old_one(void **st
 
 static void a_member_that_was_added_beforehand_is_whoever_comes_first(void **state)
 {
-	make((struct replica_change){.kind = REPLICA_ADD, .peer_urls = "tcp://e:1"});
+	(void)make((struct replica_change){.kind = REPLICA_ADD, .peer_urls = "tcp://e:1"});
 	assert_nothing_to_do(5); /* a repeated request adds nothing */
 	assert_int_equal(make((struct replica_change){.kind = REPLICA_ADD,
 	                                              .name = "n5",
@@ -231,7 +232,7 @@ static void what_is_so_already_is_done(void **state)
 	members[3].known.wants_no_vote = true;
 	assert_int_equal(make_of(REPLICA_DEMOTE, 4), ERR_OK);
 	assert_nothing_to_do(4);
-	make((struct replica_change){.kind = REPLICA_UPDATE, .id = 3, .peer_urls = "tcp://c:1"});
+	(void)make((struct replica_change){.kind = REPLICA_UPDATE, .id = 3, .peer_urls = "tcp://c:1"});
 	assert_nothing_to_do(3);
 }
 

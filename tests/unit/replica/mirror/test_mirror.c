@@ -253,7 +253,7 @@ static void forget_a_change(void)
 {
 	const struct kv_op op = PUT(.key = B("/a/a/client"), .value = B("value"));
 	kv_result_free(fixture_txn(&member, &(struct kv_txn){.success = &op, .success_count = 1, .as_etcd = true}));
-	fixture_put(&member, "/after", "");
+	(void)fixture_put(&member, "/after", "");
 	kv_result_free(fixture_apply(
 	    &member, &(struct kv_command){.kind = KV_COMMAND_COMPACT,
 	                                  .caller.kind = CALLER_CLIENT,
@@ -309,10 +309,11 @@ static void nothing_from_outside_is_sent(void **state)
 	FOLLOW(&web, &member);
 	FOLLOW(&relay, &member);
 	profile_set("SECRET", "/a /SECRET");
-	FIXTURE_OPS(&member, PUT(.key = kv_top_key(B("/SECRET/"), &member.arena)));
-	FIXTURE_OPS(&member, PUT(.key = B("/b/"), .value = B("SECRET"), .attr = attr_encode(&attr, &member.arena)));
-	fixture_put(&member, "/aSECRET", "SECRET");
-	fixture_put(&member, "/aSECRET", "public");
+	(void)FIXTURE_OPS(&member, PUT(.key = kv_top_key(B("/SECRET/"), &member.arena)));
+	(void)FIXTURE_OPS(&member,
+	                  PUT(.key = B("/b/"), .value = B("SECRET"), .attr = attr_encode(&attr, &member.arena)));
+	(void)fixture_put(&member, "/aSECRET", "SECRET");
+	(void)fixture_put(&member, "/aSECRET", "public");
 	apply_noted((struct kv_op)MOVE("/aSECRET", "/a/in"), "SECRET");
 	apply_noted((struct kv_op)LINK("/a/in", "/b/SECRET"), "SECRET");
 	apply_noted((struct kv_op)LINK("/b/SECRET", "/a/two"), "");
@@ -335,8 +336,8 @@ static void nothing_from_outside_is_sent(void **state)
 static void the_history_from_before_a_profile_had_the_path_is_not_sent(void **state)
 {
 	FOLLOW(&web, &member);
-	fixture_put(&member, "/d/f", "SECRET");
-	fixture_put(&member, "/d/f", "public");
+	(void)fixture_put(&member, "/d/f", "SECRET");
+	(void)fixture_put(&member, "/d/f", "public");
 	profile_set("web", "/d");
 	FOLLOW(&web, &member);
 	assert_bytes(fixture_get(&web.fixture, "/d/f").value, "public");
@@ -347,8 +348,8 @@ static void a_transfer_ends_when_the_profile_changes(void **state)
 {
 	void *transfer;
 	struct feed_piece piece;
-	FIXTURE_OPS(&member, PUT(.key = B("/a/1"), .value = large_value()),
-	            PUT(.key = B("/a/2"), .value = B("SECRET")));
+	(void)FIXTURE_OPS(&member, PUT(.key = B("/a/1"), .value = large_value()),
+	                  PUT(.key = B("/a/2"), .value = B("SECRET")));
 	assert_int_equal(transfer_to(&web, &member, &transfer), ERR_OK);
 	assert_false(pass_piece(&web, transfer).is_last);
 	profile_set("web", "/c");
@@ -373,7 +374,7 @@ static void a_relay_serves_only_the_profiles_that_it_covers(void **state)
 
 static void another_certificate_brings_other_files(void **state)
 {
-	fixture_put(&member, "/c/f", "");
+	(void)fixture_put(&member, "/c/f", "");
 	FOLLOW(&web, &member);
 	snprintf(web.subject.profile, sizeof web.subject.profile, "site");
 	FOLLOW(&web, &member);
@@ -386,7 +387,7 @@ static void a_change_in_several_pieces_is_shown_whole_or_not_at_all(void **state
 {
 	void *transfer;
 	FOLLOW(&web, &member);
-	FIXTURE_OPS(&member, PUT(.key = B("/a/1"), .value = large_value()), PUT(.key = B("/a/2")));
+	(void)FIXTURE_OPS(&member, PUT(.key = B("/a/1"), .value = large_value()), PUT(.key = B("/a/2")));
 	assert_int_equal(transfer_to(&web, &member, &transfer), ERR_OK);
 	assert_false(pass_piece(&web, transfer).is_last);
 	assert_false(fixture_has(&web.fixture, "/a/1"));
@@ -402,7 +403,7 @@ static void a_mirror_never_goes_back(void **state)
 	FOLLOW(&relay, &member);
 	FOLLOW(&web, &member);
 	struct bytes snapshot = arena_dup(&member.arena, buffer_bytes(&web.wire));
-	fixture_put(&member, "/a/f", "new");
+	(void)fixture_put(&member, "/a/f", "new");
 	FOLLOW(&web, &member);
 	assert_int_equal(follow(&web, &relay.fixture), ERR_FUTURE);
 	assert_int_equal(mirror_take(web.mirror, snapshot), ERR_PROTOCOL);
@@ -414,7 +415,7 @@ static void changes_elsewhere_only_move_the_revision(void **state)
 {
 	void *transfer;
 	FOLLOW(&web, &member);
-	fixture_put(&member, "/d", "");
+	(void)fixture_put(&member, "/d", "");
 	assert_int_equal(transfer_to(&web, &member, &transfer), ERR_OK);
 	assert_true(pass_piece(&web, transfer).is_empty);
 	transfer_close(transfer);
@@ -425,7 +426,7 @@ static void changes_elsewhere_only_move_the_revision(void **state)
 static void a_watch_can_begin_at_the_revision_of_a_snapshot(void **state)
 {
 	struct kv_change change;
-	fixture_put(&member, "/a/f", "one");
+	(void)fixture_put(&member, "/a/f", "one");
 	FOLLOW(&web, &member);
 	struct kv_view *view = kv_view_open(web.fixture.kv);
 	assert_int_equal(fixture_change_from(view, kv_view_compacted(view), &member.arena, &change), ERR_OK);
@@ -439,8 +440,8 @@ static void a_value_that_a_client_has_compacted_causes_a_snapshot(void **state)
 	fixture_reopen(&member);
 	profile_set("web", "/registry");
 	FOLLOW(&web, &member);
-	fixture_put(&member, "/registry/k", "one");
-	fixture_put(&member, "/registry/k", "two");
+	(void)fixture_put(&member, "/registry/k", "one");
+	(void)fixture_put(&member, "/registry/k", "two");
 	kv_result_free(fixture_apply(&member, &(struct kv_command){.kind = KV_COMMAND_COMPACT,
 	                                                           .caller = {.kind = CALLER_STRANGER},
 	                                                           .compact.revision = fixture_revision(&member)}));
@@ -464,13 +465,13 @@ static void a_forgotten_change_causes_a_snapshot(void **state)
 static void a_directory_keeps_its_id_over_renames_and_snapshots(void **state)
 {
 	FOLLOW(&web, &member);
-	FIXTURE_OPS(&member, PUT(.key = B("/a/d/")), PUT(.key = B("/a/d/e/f")));
+	(void)FIXTURE_OPS(&member, PUT(.key = B("/a/d/")), PUT(.key = B("/a/d/e/f")));
 	FOLLOW(&web, &member);
 	uint64_t made = fixture_directory(&web.fixture, "/a/d/").id,
 	         bare = fixture_directory(&web.fixture, "/a/d/e/").id;
 	apply_noted((struct kv_op)MOVE("/a/d/", "/a/x/"), "");
-	fixture_put(&member, "/a/x/e/a", "");
-	fixture_delete(&member, "/a/x/e/a");
+	(void)fixture_put(&member, "/a/x/e/a", "");
+	(void)fixture_delete(&member, "/a/x/e/a");
 	for (int round = 0; round < 2; round++, cluster++) {
 		FOLLOW(&web, &member);
 		assert_int_equal(fixture_directory(&web.fixture, "/a/x/").id, made);
@@ -484,13 +485,13 @@ static void a_store_that_has_lost_a_row_is_replaced(void **state)
 {
 	void *transfer;
 	struct feed_piece piece;
-	fixture_put(&member, "/a/f", "");
+	(void)fixture_put(&member, "/a/f", "");
 	FOLLOW(&web, &member);
 	fixture_stop(&web.fixture);
 	fixture_lose_row(arena_format(&member.arena, "%s/db-2", web.fixture.directory), "/a/f");
 	fixture_start(&web.fixture);
 	end_restart(&web);
-	fixture_delete(&member, "/a/f");
+	(void)fixture_delete(&member, "/a/f");
 	buffer_clear(&web.wire);
 	assert_int_equal(transfer_to(&web, &member, &transfer), ERR_OK);
 	assert_int_equal(transfer_read(transfer, &web.wire, &piece), ERR_OK);
@@ -506,9 +507,9 @@ static void changes_end_at_the_revision_asked_for(void **state)
 	FOLLOW(&relay, &member);
 	FOLLOW(&web, &relay.fixture);
 	assert_int_equal(mirror_position(web.mirror).revision, fixture_revision(&member));
-	fixture_put(&member, "/a/first", "");
-	fixture_put(&member, "/elsewhere", "");
-	fixture_put(&member, "/a/second", "");
+	(void)fixture_put(&member, "/a/first", "");
+	(void)fixture_put(&member, "/elsewhere", "");
+	(void)fixture_put(&member, "/a/second", "");
 	to_revision = fixture_revision(&member);
 	FOLLOW(&relay, &member);
 	for (to_revision -= 2; to_revision <= fixture_revision(&member); to_revision++) {
@@ -524,7 +525,8 @@ static void small_changes_come_in_transfers_of_one_piece(void **state)
 	void *transfer;
 	FOLLOW(&web, &member);
 	for (int count = 0; count < 1600; count++)
-		fixture_put(&member, count < 200 ? "/a/f" : "/elsewhere", arena_format(&member.arena, "%1000d", count));
+		(void)fixture_put(&member, count < 200 ? "/a/f" : "/elsewhere",
+		                  arena_format(&member.arena, "%1000d", count));
 	for (; transfer_to(&web, &member, &transfer) == ERR_OK && transfer != NULL; transfer_close(transfer))
 		assert_true(pass_piece(&web, transfer).is_last);
 	assert_int_equal(mirror_position(web.mirror).revision, fixture_revision(&member));
@@ -562,8 +564,8 @@ static void deep_keys_of_one_piece_are_written_one_by_one(void **state)
 static void put_old_files(void)
 {
 	for (int count = 0; count < 60; count++)
-		fixture_put(&member, arena_format(&member.arena, "/a/%d/%d", count % 3, count), "OLD");
-	fixture_put(&member, "/d/f", "added");
+		(void)fixture_put(&member, arena_format(&member.arena, "/a/%d/%d", count % 3, count), "OLD");
+	(void)fixture_put(&member, "/d/f", "added");
 	FOLLOW(&relay, &member);
 	FOLLOW(&web, &member);
 	buffer_clear(&relay.wire);
@@ -587,8 +589,8 @@ static void adding_a_path_transfers_only_that_path(void **state)
 static void a_run_does_not_bring_back_a_deleted_file(void **state)
 {
 	put_old_files();
-	fixture_delete(&member, "/a/0/30");
-	fixture_put(&member, "/a/1/31", "changed");
+	(void)fixture_delete(&member, "/a/0/30");
+	(void)fixture_put(&member, "/a/1/31", "changed");
 	profile_set("web", "/a /d");
 	FOLLOW(&web, &member);
 	assert_mirrors(&web);
@@ -610,7 +612,7 @@ static void a_crash_among_the_runs_leaves_the_old_files(void **state)
 	void *transfer;
 	put_old_files();
 	int64_t before = mirror_position(web.mirror).revision;
-	FIXTURE_OPS(&member, PUT(.key = B("/d/e"), .value = large_value()));
+	(void)FIXTURE_OPS(&member, PUT(.key = B("/d/e"), .value = large_value()));
 	profile_set("web", "/a /d");
 	assert_int_equal(transfer_to(&web, &member, &transfer), ERR_OK);
 	assert_false(pass_piece(&web, transfer).is_last);

@@ -46,7 +46,7 @@ void free_url(char url[64]);
 void end_open_as(struct end *end, uint64_t id, uint64_t cluster, uint64_t incarnation); /* not started */
 void end_open(struct end *end, uint64_t id);
 void end_close(struct end *end);
-enum err end_send(struct end *from, struct end *to, uint64_t number, size_t size_bytes) MUST_USE;
+enum err end_send(struct end *from, struct end *to, uint64_t number, size_t size_bytes);
 
 /* A listener that accepts connections only on request, and reads nothing. */
 int deaf_listener(char url[64], int backlog);

@@ -24,7 +24,7 @@ static void a_cut_anywhere_is_found(void **state)
 	fill(saved);
 	for (size_t size = 0; size < saved->file.size; size++)
 		assert_int_equal(saved_check(saved, bytes_of(saved->file.data, size)), ERR_CORRUPT);
-	saved_open(saved, bytes_of(saved->file.data, saved->file.size - 1));
+	(void)saved_open(saved, bytes_of(saved->file.data, saved->file.size - 1));
 	assert_non_null(strstr(saved->problem.text, "is truncated, or its end is damaged; copy it again"));
 }
 
