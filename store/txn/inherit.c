@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "store/txn/inherit.h"
 
+#include "base/limits.h"
+#include "base/map.h"
 #include "base/problem.h"
 #include "store/mvcc/fleeting.h"
 
@@ -90,4 +92,68 @@ enum err inherit_attributes(struct edit *edit, struct bytes key, struct kv_recor
 	/* A directory must keep its default ACL if a client deletes the key with its name. */
 	record->is_folder |= inherited.attr.size != 0 && layout_is_directory(key);
 	return ERR_OK;
+}
+
+/* Returns the number of children that the folder at this prefix has in the edit, or NULL if it is not an inherited
+ * folder. `counts` has these numbers by slot, because the branches are updated only when the edit is settled. */
+static int64_t *inherit_children(struct batch *batch, struct map *counts, struct bytes prefix)
+{
+	if (prefix.size == 0)
+		return NULL;
+	const struct branch *branch = batch_branch(batch, prefix);
+	const struct slot *slot = branch->exists && !branch->directory.marker ? NULL : batch_slot(batch, prefix);
+	if (slot == NULL || !slot->live || !slot->record.is_hidden || slot->record.attr.size == 0 ||
+	    record_has_own_attr(batch, &slot->record))
+		return NULL;
+	int64_t *count = map_find(counts, (uintptr_t)slot);
+	if (count == NULL) {
+		count = arena_take(&batch->arena, sizeof *count);
+		*count = branch->exists ? branch->directory.children : 0;
+		map_set(counts, (uintptr_t)slot, count);
+	}
+	return count;
+}
+
+/* A subdirectory can outlast its own record, so deleting that record does not count. */
+static void inherit_count_children(const struct edit *edit, struct map *counts)
+{
+	for (size_t at = 0; at < edit->count; at++) {
+		const struct slot *slot = edit->touched[at];
+		struct bytes key = slot->node.key;
+		bool is_directory = layout_is_directory(key);
+		if (slot->live == slot->was_live || (is_directory && !slot->live))
+			continue;
+		int64_t *count =
+		    inherit_children(edit->batch, counts, is_directory ? layout_parent(key) : layout_home(key));
+		if (count != NULL)
+			*count += slot->live ? 1 : -1;
+	}
+}
+
+static bool slot_has_no_key(const struct slot *slot)
+{
+	return slot->brief_of == NULL && (!slot->live || slot->record.is_hidden);
+}
+
+/* The deleted keys were weighed with their directories, so the folders must not make the edit fail. */
+void inherit_prune(struct edit *edit)
+{
+	struct batch *batch = edit->batch;
+	size_t first = 0, end = edit->count;
+	while (first < end && !slot_has_no_key(edit->touched[first]))
+		first++;
+	if (first == end || batch->state.version < KV_CLUSTER_FLEET)
+		return;
+	[[gnu::cleanup(map_fini)]] struct map counts = {0};
+	inherit_count_children(edit, &counts);
+	for (size_t at = first; at < end; at++) {
+		struct bytes prefix = layout_home(edit->touched[at]->node.key);
+		int64_t *count = slot_has_no_key(edit->touched[at]) ? inherit_children(batch, &counts, prefix) : NULL;
+		while (count != NULL && *count == 0 && edit->count + 2 <= 2 * (size_t)LIMIT_TXN_KEYS) {
+			(void)edit_delete(edit, batch_slot(batch, prefix));
+			prefix = layout_parent(prefix);
+			if ((count = inherit_children(batch, &counts, prefix)) != NULL)
+				--*count;
+		}
+	}
 }

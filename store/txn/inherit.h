@@ -12,3 +12,5 @@ struct kv_author inherit_author(const struct edit *edit, struct bytes key, const
 /* Gives a new record the attributes that it inherits, if any. The missing directories above it must pass those on to
  * later keys, so it creates them as folders. ERR_TOO_LARGE, ERR_LIMIT. */
 enum err inherit_attributes(struct edit *edit, struct bytes key, struct kv_record *record);
+/* Call it after a client's deletions. Those folders go with their last key, like directories that have no record. */
+void inherit_prune(struct edit *edit);

@@ -6,6 +6,7 @@
 #include "base/crc32c.h"
 #include "base/problem.h"
 #include "base/random.h"
+#include "store/txn/inherit.h"
 
 int64_t kv_lease_new_id(void)
 {
@@ -197,6 +198,7 @@ enum err lease_revoke(struct batch *batch, int64_t id, struct judge *judge, stru
 	}
 	if (err != ERR_OK)
 		batch_fail(batch, err);
+	inherit_prune(&revoking.edit);
 	*ret_changed = edit_settle(&revoking.edit, change);
 	if (has_rest) {
 		lease_put(batch, slot, &(struct row_lease){.granted_ns = slot->row.granted_ns});

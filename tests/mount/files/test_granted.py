@@ -100,6 +100,9 @@ def a_clients_key_follows_the_default_acl(cluster):
         expect(abs(os.stat(node / top / "deep").st_atime - os.stat(node / top / "token").st_mtime) < 600, "wrong times")
     user.does("etcdctl", "put", "/wide/deep/key", "x")
     _other_puts(node, "/wide/deep/key")  # An ACL that keeps no reader out does not end the sharing.
+    user.does("etcdctl", "del", "--prefix", "/hidden/deep/")
+    expect(os.listdir(cluster[2] / "hidden") == ["token"] and not (cluster[2] / "hidden/deep/er").exists(),
+           "the subdirectories have gone with their last key")
 
 
 def no_command_gives_away_what_is_roots(cluster):

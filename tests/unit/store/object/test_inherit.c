@@ -2,6 +2,8 @@
 /* What a client's new key inherits, and that entries of older versions keep their rules. */
 #include "tests/unit/store/fixture.h"
 
+#include <stdlib.h>
+
 #include "store/object/attr.h"
 #include "store/object/law.h"
 
@@ -76,6 +78,65 @@ static void a_key_cannot_create_any_number_of_folders(void **state)
 	assert_string_equal(fixture_list(fixture, "/app/"), "");
 }
 
+static enum err client_does(struct fixture *fixture, const struct kv_op *ops, size_t count)
+{
+	struct kv_command command = {.kind = KV_COMMAND_TXN,
+	                             .txn = {.success = ops, .success_count = count, .as_etcd = true},
+	                             .caller = {.kind = CALLER_CLIENT, .uid = OWNER, .gid = OWNER}};
+	struct kv_result *result = fixture_apply(fixture, &command);
+	enum err err = result->err;
+	kv_result_free(result);
+	return err;
+}
+
+/* Puts or deletes a key, or deletes a prefix. */
+static struct kv_op random_op(struct fixture *fixture, unsigned *seed, int64_t lease)
+{
+	const char *key = "/app/";
+	for (int levels = rand_r(seed) % 4; levels > 0; levels--)
+		key = arena_format(&fixture->arena, "%s%c/", key, 'a' + rand_r(seed) % 2);
+	if (rand_r(seed) % 6 == 0) {
+		const char *end = arena_format(&fixture->arena, "%.*s0", (int)strlen(key) - 1, key);
+		return (struct kv_op)DELETE(.range = {bytes_of_string(key), bytes_of_string(end)});
+	}
+	bool names_directory = strcmp(key, "/app/") != 0 && rand_r(seed) % 5 == 0;
+	struct bytes name = bytes_of_string(names_directory ? key : arena_format(&fixture->arena, "%skey", key));
+	if (rand_r(seed) % 2 == 0)
+		return (struct kv_op)DELETE(.range = {.start = name});
+	return (struct kv_op)PUT(.key = name, .keep_attr = true, .lease = rand_r(seed) % 2 * lease);
+}
+
+/* Each subdirectory has a key in it, and still has the group that it has inherited. */
+static void expect_no_empty_folder(struct fixture *fixture, const char *prefix)
+{
+	for (char name = 'a'; name <= 'b'; name++) {
+		const char *below = arena_format(&fixture->arena, "%s%c/", prefix, name);
+		if (strstr(fixture_list(fixture, prefix), below + strlen(prefix)) == NULL)
+			continue;
+		assert_true(!fixture_get(fixture, below).is_hidden || fixture_list(fixture, below)[0] != '\0');
+		assert_int_not_equal(fixture_get(fixture, below).attr.size, 0);
+		expect_no_empty_folder(fixture, below);
+	}
+}
+
+static void folders_go_with_their_last_key(void **state)
+{
+	struct fixture *fixture = begin(state, KV_CLUSTER_FLEET);
+	unsigned seed = 1;
+	for (int64_t lease = 1; lease <= 100; lease++) {
+		assert_int_equal(fixture_grant(fixture, lease, 60), ERR_OK);
+		for (int step = 0; step < 10; step++) {
+			const struct kv_op ops[] = {random_op(fixture, &seed, lease), random_op(fixture, &seed, lease),
+			                            random_op(fixture, &seed, lease)};
+			assert_int_equal(client_does(fixture, ops, 1 + (size_t)rand_r(&seed) % 3), ERR_OK);
+			expect_no_empty_folder(fixture, "/app/");
+		}
+		assert_int_equal(fixture_revoke(fixture, lease), ERR_OK);
+		expect_no_empty_folder(fixture, "/app/");
+	}
+	assert_true(fixture_has(fixture, "/app/"));
+}
+
 static void entries_of_version_12_keep_their_rules(void **state)
 {
 	struct fixture *fixture = begin(state, KV_CLUSTER_SAFE);
@@ -92,6 +153,7 @@ int main(void)
 	    FIXTURE_TEST(a_key_inherits_and_stays_a_clients),
 	    FIXTURE_TEST(roots_key_belongs_to_the_owner_but_keeps_its_history),
 	    FIXTURE_TEST(a_key_cannot_create_any_number_of_folders),
+	    FIXTURE_TEST(folders_go_with_their_last_key),
 	    FIXTURE_TEST(entries_of_version_12_keep_their_rules),
 	};
 	return UNIT_RUN(tests);
