@@ -155,8 +155,8 @@ enum err tree_restore(struct tree_plan *plan, int64_t revision);
 struct tree_want {
 	struct bytes key;
 	uint32_t mode;      /* type and permissions: a file, a directory, a symbolic link */
-	uint32_t umasked;   /* The umask has removed these permissions from `mode`, which a default ACL overrides. */
 	struct bytes value; /* content, or the target of a symbolic link */
+	uint32_t umasked;   /* The umask has removed these permissions from `mode`, which a default ACL overrides. */
 	/* All attributes except the time of the change (ctime). Then `mode` may have any type, and a different
 	 * modification time is a difference. NULL: new files get the owner in tree_apply, existing ones keep theirs,
 	 * and attr_mode_of_copy() limits the mode. */

@@ -27,6 +27,12 @@ def expire(cluster):
           "etcd's clients have lost the history")
 
 
+def put_as_user(node, key, value):
+    """Root's keys keep their history, so these cases need a client. Returns the revision."""
+    put = f"setpriv --reuid {USER} env ETCDCTL_API=3 etcdctl --endpoints {node.client_url} -w json put {key} {value}"
+    return json.loads(sh(put))["header"]["revision"]
+
+
 def only_the_files_of_members_outlast_the_retention(cluster):
     node = cluster[1]
     cluster.add_profile("web", "/web")
@@ -58,7 +64,7 @@ def locks_and_clients_leave_only_a_gap(cluster):
             fcntl.flock(file, fcntl.LOCK_EX)
             fcntl.flock(file, fcntl.LOCK_UN)
     for _ in range(8):
-        etcdctl.put(node, "/service/" + "long" * 2000, b"leader")
+        put_as_user(node, "/service/" + "long" * 2000, "leader")
     inside = etcdctl.put(node, "/registry/gone", b"pod")
     etcdctl.run(node, "del", "/registry/gone")
     node.etcfs("put", "/gap", "second")
@@ -80,10 +86,10 @@ def locks_and_clients_leave_only_a_gap(cluster):
 def a_restore_leaves_the_keys_whose_past_is_forgotten(cluster):
     node = cluster[1]
     sh(f"install -d -o {USER} client; echo old >client/file", cwd=node.mount)
-    for value in b"1", b"2":
-        then = etcdctl.put(node, "/client/adopted", value)
+    for value in 1, 2:
+        then = put_as_user(node, "/client/adopted", value)
     for key in "adopted", "newer":
-        etcdctl.put(node, f"/client/{key}", b"3")
+        put_as_user(node, f"/client/{key}", 3)
     sh("chmod 600 client/adopted; echo new >client/file; touch client/added", cwd=node.mount)
     expire(cluster)
     expect("left unchanged" in node.etcfs("restore", "--yes", "--at", then, "/client", status=None), "it says so")

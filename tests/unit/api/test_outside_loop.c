@@ -46,6 +46,11 @@ struct aside *aside_new(struct reactor *reactor, size_t threads_max)
 	return threads_max == ASIDE_THREADS_MAX ? (struct aside *)&it : (struct aside *)&it.reactor;
 }
 
+struct aside *aside_new_lingering(struct reactor *reactor, size_t threads_max)
+{
+	return aside_new(reactor, threads_max);
+}
+
 void aside_wait(struct aside *aside)
 {
 	assert_null(it.work);

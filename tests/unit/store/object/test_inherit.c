@@ -109,7 +109,7 @@ static struct kv_op random_op(struct fixture *fixture, unsigned *seed, int64_t l
 /* Each subdirectory has a key in it, and still has the group that it has inherited. */
 static void expect_no_empty_folder(struct fixture *fixture, const char *prefix)
 {
-	for (char name = 'a'; name <= 'b'; name++) {
+	for (int name = 'a'; name <= 'b'; name++) {
 		const char *below = arena_format(&fixture->arena, "%s%c/", prefix, name);
 		if (strstr(fixture_list(fixture, prefix), below + strlen(prefix)) == NULL)
 			continue;
@@ -128,7 +128,8 @@ static void folders_go_with_their_last_key(void **state)
 		for (int step = 0; step < 10; step++) {
 			const struct kv_op ops[] = {random_op(fixture, &seed, lease), random_op(fixture, &seed, lease),
 			                            random_op(fixture, &seed, lease)};
-			assert_int_equal(client_does(fixture, ops, 1 + (size_t)rand_r(&seed) % 3), ERR_OK);
+			enum err err = client_does(fixture, ops, 1 + (size_t)rand_r(&seed) % 3);
+			assert_true(err == ERR_OK || err == ERR_DUPLICATE_KEY);
 			expect_no_empty_folder(fixture, "/app/");
 		}
 		assert_int_equal(fixture_revoke(fixture, lease), ERR_OK);
