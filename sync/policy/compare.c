@@ -44,6 +44,7 @@ static void compare_reset(struct name *name)
 
 void compare_begin(struct name *name)
 {
+	compare_confirm(name);
 	if (name->saved.publishing.is_open)
 		compare_lost_answer(name);
 	compare_unmark(name);

@@ -104,6 +104,17 @@ void outcome_displaced(struct name *name)
 	name->decision.step = STEP_WAIT;
 }
 
+/* A held version may have been taken out with the change. A second attempt would publish it as an edit, so that attempt
+ * gets only the incoming change. */
+void outcome_reverted(struct name *name)
+{
+	if (name->saved.mark == CAUSE_NONE)
+		return;
+	name->saved.tested.new = name->base;
+	name->saved.tested.is_edit = false;
+	name->saved.mark = CAUSE_NONE;
+}
+
 void outcome_forget(struct name *name)
 {
 	name->base = name->at[SIDE_LOCAL] = name->at[SIDE_CLUSTER] = (struct version){0};

@@ -23,6 +23,8 @@ void outcome_over_quota(struct names *names, struct cause cause, bool is_retry);
 void outcome_displaced(struct name *name);
 /* etcfs restore --local has replaced the local file. That is no accident, and ends any doubt about the old one. */
 void outcome_undone(struct name *name, const struct version *installed);
+/* An incoming change that has failed its test was taken out. Call it before the base goes back. */
+void outcome_reverted(struct name *name);
 /* The name is no longer synced on this machine. Neither side's version changes. */
 void outcome_forget(struct name *name);
 

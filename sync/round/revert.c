@@ -14,6 +14,7 @@
 #include "sync/machine/sshd.h"
 #include "sync/policy/accounts.h"
 #include "sync/policy/earlier.h"
+#include "sync/policy/outcome.h"
 #include "sync/round/journal.h"
 #include "sync/source/files.h"
 
@@ -408,11 +409,7 @@ static void revert_note(struct round *round, struct name *name, const char *kept
 	name->facts.refusals[SIDE_LOCAL] = NO_CAUSE;
 	name->saved.is_reloaded = false;
 	if (reverts && name->saved.tested.is_incoming) {
-		if (name->saved.mark != CAUSE_NONE) { /* a second attempt would publish the held version as an edit */
-			name->saved.tested.new = name->base;
-			name->saved.tested.is_edit = false;
-			name->saved.mark = CAUSE_NONE;
-		}
+		outcome_reverted(name);
 		name->base = *to;
 		name->saved.base_revision = name->saved.tested.old_revision;
 	}
