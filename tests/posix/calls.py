@@ -73,6 +73,12 @@ def link(source, target, flags=0, source_fd=-100):
     _call("linkat", source_fd, os.fsencode(source), -100, os.fsencode(target), flags)
 
 
+def copy_range(source, target, count, source_offset, target_offset):
+    """A Python that was built for an old glibc has no os.copy_file_range()."""
+    offsets = [ctypes.byref(ctypes.c_int64(offset)) for offset in (source_offset, target_offset)]
+    return _call("copy_file_range", source, offsets[0], target, offsets[1], ctypes.c_size_t(count), 0)
+
+
 def fallocate(fd, mode, offset, length):
     _call("fallocate", fd, mode, ctypes.c_long(offset), ctypes.c_long(length))
 

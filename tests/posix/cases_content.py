@@ -5,8 +5,8 @@ import os
 import resource
 import signal
 
-from calls import (COLLAPSE_RANGE, INSERT_RANGE, KEEP_SIZE, PUNCH_HOLE, ZERO_RANGE, facts, facts_of, fallocate, folder,
-                   make, mapped, plainly, read, said, touched, under_signals)
+from calls import (COLLAPSE_RANGE, INSERT_RANGE, KEEP_SIZE, PUNCH_HOLE, ZERO_RANGE, copy_range, facts, facts_of,
+                   fallocate, folder, make, mapped, plainly, read, said, touched, under_signals)
 from suite import needs_new_tmpfs, of
 
 MIB = 1 << 20
@@ -119,9 +119,9 @@ def a_range_is_zeroed():
 @of("copy_file_range(2)")
 def bytes_are_copied_within_the_kernel():
     source, target = os.open(make("f", b"0123456789" * 1000), os.O_RDWR), os.open("g", os.O_CREAT | os.O_RDWR)
-    yield os.copy_file_range(source, target, 5000, 10, 0), os.copy_file_range(source, target, 100000, 9990, 7000)
-    yield os.copy_file_range(source, target, 10, 20000, 0), said(os.copy_file_range, source, source, 100, 0, 50)
-    yield os.copy_file_range(source, source, 10, 0, 5000)
+    yield copy_range(source, target, 5000, 10, 0), copy_range(source, target, 100000, 9990, 7000)
+    yield copy_range(source, target, 10, 20000, 0), said(copy_range, source, source, 100, 0, 50)
+    yield copy_range(source, source, 10, 0, 5000)
     os.close(target)
     yield read("g") == (b"0123456789" * 500 + bytes(2000) + b"0123456789"), facts("g")
 

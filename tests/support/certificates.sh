@@ -45,6 +45,7 @@ authority() {
 		basicConstraints = critical,CA:true
 	TEXT
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$1.key" -out "$1.crt" \
+		-addext keyUsage=critical,keyCertSign,cRLSign \
 		-subj "/CN=$1" -days 3650
 }
 
