@@ -24,9 +24,7 @@ tests_feed_crowd_LDADD = libreplica-mirror.a $(REPLICA_FEED_LIBS)
 $(tests_feed_crowd_OBJECTS): replica/mirror/piece.pb-c.h
 
 # The crowd takes all processors, and its test needs the default election timeout.
-EXHAUSTIVE_TESTS += tests/feed/test_crowd.py
-EXHAUSTIVE_ALONE_TESTS += tests/feed/test_crowd.py
 TESTS += tests/mount/failures/test_observers.py
-LONG_TESTS += tests/mount/failures/test_observers_long.py tests/sim/feed-long.sh
+LONG_TESTS += tests/feed/test_crowd.py tests/mount/failures/test_observers_long.py tests/sim/feed-long.sh
 EXTRA_DIST += tests/feed/test_crowd.py tests/lib/crowd.py tests/mount/failures/test_observers.py \
 	tests/mount/failures/test_observers_long.py tests/sim/feed-long.sh

@@ -95,7 +95,6 @@ MOUNT_TESTS_EXHAUSTIVE = \
 	tests/mount/events/test_promise.py \
 	tests/mount/failures/test_clocks.py \
 	tests/mount/failures/test_full_disk.py \
-	tests/mount/failures/test_netns.py \
 	tests/mount/failures/test_no_leader.py \
 	tests/mount/failures/test_pause.py \
 	tests/mount/failures/test_recovery.py \
@@ -165,6 +164,7 @@ MOUNT_TESTS_LONG = \
 	tests/mount/files/test_many_names_long.py \
 	tests/mount/files/test_memory_long.py \
 	tests/mount/files/test_owners_long.py \
+	tests/mount/failures/test_netns.py \
 	tests/mount/failures/test_netns_long.py \
 	tests/mount/failures/test_pause_long.py \
 	tests/mount/failures/test_reads_long.py \
