@@ -19,6 +19,8 @@ lend_compiler() {
 		return 1
 	fi
 	# A specs file may add the compiler's own directory to the library path of each program that it links.
-	compiler_hook="mkdir -p \"\$1$prefix\" && cp -a '$prefix/.' \"\$1$prefix\" && rm -f \"\$1$prefix\"/lib/gcc/*/*/specs"
-	compiler="$(realpath "$driver") --sysroot=/ -idirafter /usr/include/$2 -B/usr/lib/$2 -Wl,-rpath-link,/usr/lib/$2:/lib/$2"
+	compiler_hook="mkdir -p \"\$1$prefix\" && cp -a '$prefix/.' \"\$1$prefix\""
+	compiler_hook="$compiler_hook && rm -f \"\$1$prefix\"/lib/gcc/*/*/specs"
+	compiler="$(realpath "$driver") --sysroot=/ -idirafter /usr/include/$2 -B/usr/lib/$2"
+	compiler="$compiler -Wl,-rpath-link,/usr/lib/$2:/lib/$2"
 }

@@ -14,8 +14,8 @@ from lib.runner import run
 
 TOP = Path(__file__).resolve().parents[2]
 # For work on the sources with Git.
-NOT_RELEASED = {".ci/on-other-host", ".ci/run", ".github/workflows/check.yml", ".github/workflows/release.yml",
-                ".gitignore"}
+NOT_RELEASED = {".ci/on-other-host", ".ci/run", ".github/toolchain/action.yml", ".github/workflows/check.yml",
+                ".github/workflows/release.yml", ".gitignore"}
 # Packages that every build root of Debian has, or debhelper brings.
 OF_DEBHELPER = {"autoconf", "automake", "binutils", "libc6-dev", "make"}
 # Debian packages that the rpm requires under another name. None: it needs no entry, or it is used only on Debian.

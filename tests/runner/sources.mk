@@ -17,7 +17,7 @@ endif
 FIRST_TESTS = lint.py sim sim-quick.sh test_seeds.py test_accept.py test_access.py test_accidents.py \
 	test_available.py test_behind.py test_checks.py test_cluster.py test_cluster_findings.py test_conformance.py \
 	test_crash.py test_demo.py test_events.py test_files.py test_full_disk.py test_kubeadm.py \
-	test_local_restore.py test_mend test_metrics.py test_mirror test_netns.py test_no_quorum.py test_notify.py \
+	test_local_restore.py test_mend test_metrics.py test_mirror test_no_quorum.py test_notify.py \
 	test_partition.py test_places.py test_posix.py test_random_faults.py test_read_leases.py test_readers.py \
 	test_readiness.py test_recipes.py test_recover.py test_rollout.py test_samples.py test_setup.py \
 	test_stages.py test_takeover.py test_templates.py test_verify.py test_who_can.py
@@ -88,8 +88,8 @@ NESTED_CONFIGURE = $(if $(filter /%,$(srcdir)),,../)$(srcdir)/configure --quiet
 # With sanitizers, gcc gives false warnings. -Og and -g1 save compile time; the reports still have line numbers.
 sanitize-build:
 	$(MKDIR_P) sanitize
-	test -f sanitize/Makefile || (cd sanitize && $(NESTED_CONFIGURE) CC='$(CC)' PYTHON='$(PYTHON)' CFLAGS='-Og -g1' \
-		--enable-sanitize=address,undefined --disable-werror)
+	test -f sanitize/Makefile || (cd sanitize && $(NESTED_CONFIGURE) CC='$(CC)' PYTHON='$(PYTHON)' \
+		CFLAGS='-Og -g1' --enable-sanitize=address,undefined --disable-werror)
 
 CHECK_SANITIZED = ETCFS_TEST_SLOW=$${ETCFS_TEST_SLOW:-4} $(MAKE) -C sanitize $(AM_MAKEFLAGS) check TESTS_PER_CORE=2
 check-sanitize: sanitize-build
@@ -114,8 +114,8 @@ coverage:
 	@for tool in clang-22 llvm-cov-22 genhtml setfacl; do command -v $$tool >/dev/null || \
 		{ echo "$$tool is missing: apt install clang-22 libclang-rt-22-dev llvm-22 lcov acl" >&2; exit 1; }; done
 	$(MKDIR_P) coverage/profiles
-	test -f coverage/Makefile || (cd coverage && \
-		$(NESTED_CONFIGURE) CC=clang-22 PYTHON='$(PYTHON)' CFLAGS='$(COVERAGE_CFLAGS)' --disable-werror)
+	test -f coverage/Makefile || (cd coverage && $(NESTED_CONFIGURE) CC=clang-22 PYTHON='$(PYTHON)' \
+		CFLAGS='$(COVERAGE_CFLAGS)' --disable-werror)
 	rm -f coverage/profiles/* && chmod 777 coverage/profiles && setfacl -d -m o::rw coverage/profiles
 	-@ETCFS_TEST_SLOW=$${ETCFS_TEST_SLOW:-4} $(MAKE) -C coverage $(AM_MAKEFLAGS) check TESTS='$(COVERAGE_TESTS)' \
 		TESTS_PER_CORE=2
