@@ -112,7 +112,8 @@ EXTRA_DIST += tests/runner/coverage_report.py
 .PHONY: coverage
 coverage:
 	@for tool in clang-22 llvm-cov-22 genhtml setfacl; do command -v $$tool >/dev/null || \
-		{ echo "$$tool is missing: apt install clang-22 libclang-rt-22-dev llvm-22 lcov acl" >&2; exit 1; }; done
+		{ echo "$$tool is missing: apt install clang-22 libclang-rt-22-dev llvm-22 lcov acl" >&2; exit 1; }; \
+	done
 	$(MKDIR_P) coverage/profiles
 	test -f coverage/Makefile || (cd coverage && $(NESTED_CONFIGURE) CC=clang-22 PYTHON='$(PYTHON)' \
 		CFLAGS='$(COVERAGE_CFLAGS)' --disable-werror)
