@@ -22,7 +22,8 @@ struct caller {
 	uint32_t uid, gid;
 	const uint32_t *groups; /* in addition to gid */
 	size_t group_count;
-	/* On the mount, a container's fixed id (base/idmap.h) can stand for the same local user. 0: there is none. */
+	/* A container's files are stored under a fixed id (base/idmap.h), which the mount shows as an ordinary uid. A
+	 * caller with that uid owns those files too, so this is its second stored id, or 0 if it has none. */
 	uint32_t fixed_uid;
 	/* The user of etcd who has logged in, or the common name in the client's certificate. Empty: neither. */
 	struct bytes name;

@@ -51,7 +51,8 @@ void incomplete_clear(struct fs *fs, uint64_t record_id);
 
 void incomplete_note_refused_write(struct stage *stage, size_t offset, struct bytes data);
 void incomplete_note_write_locked(struct stage *stage, size_t offset, struct bytes data);
-/* Call this before unsaved content is discarded. If the file was new, it is gone, so its name is remembered instead. */
+/* Marks a file whose unsaved content is about to be discarded. A file that was never saved disappears with its content,
+ * so we mark its name instead. */
 void incomplete_note_discard_locked(struct stage *stage);
 /* A staged file that is created without O_TRUNC or O_EXCL, as by `>>`, inherits the mark of such a name. */
 void incomplete_note_creation(struct stage *stage, int flags);

@@ -133,7 +133,8 @@ static bool child_is_clients(struct kv_view *view, const struct kv_child *child,
 
 /* ---- scanning ---- */
 
-/* Each directory ranks its keys, the most deserving first, and keeps only those that could still fit. */
+/* A directory sorts its keys into the order in which they get a share of the budget: its subdirectories take turns, and
+ * older keys come first. It drops the keys that would not fit even if it had the whole budget. */
 struct ranking {
 	const struct selection_source *source;
 	struct selection own, ranked;
@@ -323,7 +324,7 @@ bool selection_has(const struct selection *selection, struct kv_view *view, cons
 	return !record_is_clients(view, &object->record) || selection_find(selection, object->key, false);
 }
 
-/* ERR_EXISTS: there is a file or a directory of the administrator. */
+/* Searches this child and everything below it. Returns ERR_EXISTS if it finds a record that is not a client's key. */
 static enum err child_find_file(void *view, const struct kv_child *child, struct bytes key)
 {
 	if (child_has_record(child) && !child_is_clients(view, child, key))

@@ -10,7 +10,8 @@
 
 #include "store/mvcc/edit.h"
 
-/* Whether somebody has set the record's attributes. Otherwise it has none, or has only inherited them. */
+/* Whether the record's attributes were set explicitly. False if it has none, or only those that it has inherited from
+ * its directory. */
 bool record_has_own_attr(const struct batch *batch, const struct kv_record *record);
 /* Sets is_clients in the records that the edit has written. Returns whether the edit is fleeting. */
 bool fleeting_judge(struct edit *edit);
