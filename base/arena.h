@@ -21,8 +21,8 @@ void arena_fini(struct arena *arena);
 /* Frees all memory except the newest block, which is mostly the largest, for reuse. */
 void arena_reset(struct arena *arena);
 
-void *arena_take(struct arena *arena, size_t size_bytes); /* not zeroed */
-void *arena_zero(struct arena *arena, size_t count, size_t element_bytes);
+[[gnu::alloc_size(2)]] void *arena_take(struct arena *arena, size_t size_bytes); /* not zeroed */
+[[gnu::alloc_size(2, 3)]] void *arena_zero(struct arena *arena, size_t count, size_t element_bytes);
 /* An array of `count` elements with room for one more at the end: either `items` itself, or a copy with twice the
  * room. `items` is the result of the last call, or NULL if count is 0. Between two calls the array grows by one
  * element. */

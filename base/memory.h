@@ -7,10 +7,10 @@
 
 #include <stddef.h>
 
-void *memory_new(size_t size_bytes);                        /* zeroed */
-void *memory_new_array(size_t count, size_t element_bytes); /* zeroed, overflow checked */
-void *memory_resize(void *memory, size_t count, size_t element_bytes);
-void *memory_dup(const void *data, size_t size_bytes);
+[[gnu::alloc_size(1)]] void *memory_new(size_t size_bytes);                           /* zeroed */
+[[gnu::alloc_size(1, 2)]] void *memory_new_array(size_t count, size_t element_bytes); /* zeroed, overflow checked */
+[[gnu::alloc_size(2, 3)]] void *memory_resize(void *memory, size_t count, size_t element_bytes);
+[[gnu::alloc_size(2)]] void *memory_dup(const void *data, size_t size_bytes);
 char *memory_dup_string(const char *string);
 char *memory_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
 

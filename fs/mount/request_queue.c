@@ -14,7 +14,7 @@
 struct queued_request {
 	STAILQ_ENTRY(queued_request) next;
 	size_t size;
-	uint8_t bytes[];
+	[[gnu::counted_by(size)]] uint8_t bytes[];
 };
 
 struct request_queue {

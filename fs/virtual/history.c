@@ -16,7 +16,7 @@ struct history_node {
 	struct history_node *next; /* in the same slot of by_place */
 	int64_t revision, time_ns;
 	size_t key_size;
-	uint8_t key[];
+	[[gnu::counted_by(key_size)]] uint8_t key[];
 };
 
 struct history_table {

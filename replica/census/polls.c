@@ -10,7 +10,7 @@ enum { POLLS_ALL = POLLS_MAX + POLLS_OF_READERS_MAX, POLL_OVERHEAD_BYTES = 64 /*
 
 struct kept_answer {
 	size_t size;
-	uint8_t data[];
+	[[gnu::counted_by(size)]] uint8_t data[];
 };
 
 static bool poll_is_of_reader(const struct polls *polls, const struct poll *poll)

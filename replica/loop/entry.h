@@ -16,7 +16,7 @@
 struct blob {
 	atomic_uint refs;
 	uint32_t size;
-	uint8_t data[];
+	[[gnu::counted_by(size)]] uint8_t data[];
 };
 
 struct blob *blob_new(struct bytes content);

@@ -20,7 +20,7 @@ struct held {
 	STAILQ_ENTRY(held) next;
 	uint64_t write_id, to;
 	size_t size;
-	uint8_t frame[];
+	[[gnu::counted_by(size)]] uint8_t frame[];
 };
 STAILQ_HEAD(held_list, held);
 

@@ -3,7 +3,7 @@
 """The installed programs have the hardening that configure has chosen, as readelf(1) shows it.
 
 make sets BUILDDIR and HARDEN_FLAGS in the environment. By hand, run
-BUILDDIR=build HARDEN_FLAGS="-pie -D_FORTIFY_SOURCE=2 -fstack-protector-strong" tests/lint/test_hardening.py.
+BUILDDIR=build HARDEN_FLAGS="-pie -D_FORTIFY_SOURCE=3 -fstack-protector-strong" tests/lint/test_hardening.py.
 """
 
 import os
