@@ -2,6 +2,7 @@
 noinst_LIBRARIES += libclient.a
 libclient_a_SOURCES = \
 	client/local/except.c client/local/except.h \
+	client/local/known.c client/local/known.h \
 	client/local/mounts.c client/local/mounts.h \
 	client/local/namespace.c client/local/namespace.h \
 	client/local/preview.c client/local/preview.h \

@@ -54,8 +54,10 @@ static enum cli_exit add_amend(const struct invocation *invocation, struct synce
 	struct problem problem;
 	synced->key = add_amend_text(invocation->as, synced->key);
 	synced->checks = add_amend_list(invocation->checks, synced->checks, arena);
+	synced->has_no_check |= invocation->checks[0] != NULL;
 	synced->reloads = add_amend_list(invocation->reloads, synced->reloads, arena);
-	synced->tests = add_amend_list(invocation->tests, synced->tests, arena);
+	synced->tests = add_amend_list(invocation->tests, synced_own_tests(synced), arena);
+	synced->has_default_test = false;
 	synced->test_timeout =
 	    add_amend_text(invocation->test_timeout, synced->tests.count != 0 ? synced->test_timeout : NULL);
 	synced->test_timeout_ms = 0;
@@ -95,7 +97,6 @@ static enum cli_exit add_describe(const struct session *session, const char *wor
 	struct problem problem;
 	TRY_EXIT(
 	    add_read_entry(word != NULL ? session_path(word, session->arena) : SYNCED_USERS, synced, session->arena));
-	bool is_new = synced->file == NULL;
 	TRY_EXIT(add_amend(invocation, synced, session->arena));
 	if (synced->key != NULL && synced->key[0] == '/')
 		synced->key = session_path(synced->key, session->arena);
@@ -107,8 +108,7 @@ static enum cli_exit add_describe(const struct session *session, const char *wor
 		             "warning: --allow-system-file has no effect on %s; it applies only to a file that you add "
 		             "by its own path",
 		             synced->path);
-	if (is_new && !invocation->is_named[OPT_CHECK] && geteuid() == 0)
-		default_check_add(synced, session->arena);
+	default_check_explain(synced, session->arena);
 	return warnings_refuse_blind_checks(synced);
 }
 
@@ -406,8 +406,10 @@ static enum cli_exit command_sync_add(const struct invocation *invocation, struc
 	session.is_confirmed = foresees;
 	for (size_t at = 0; at < count && status == EXIT_OK; at++) {
 		status = invocation->dry_run ? add_rehearse(&session, all[at]) : add_one(&session, &all[at]);
-		if (status == EXIT_OK && !invocation->dry_run && add_is_complete(&session.summary))
+		if (status == EXIT_OK && !invocation->dry_run && add_is_complete(&session.summary)) {
 			warnings_run_checks(&all[at], arena);
+			default_check_try(&all[at], arena);
+		}
 		if (status == EXIT_OK)
 			warnings_print(&all[at], arena);
 	}

@@ -1,55 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/sync/default_check.h"
 
-#include <string.h>
-
-#include "client/reload/run.h"
+#include "client/local/known.h"
+#include "client/reload/checks.h"
 #include "client/terminal/invocation.h"
 
-/* The services that docs/software.md lists with a check. sshd's is built in: client/local/checks.c. */
-static const struct default_check {
-	const char *path; /* The check applies at and below this path. */
-	const char *command;
-} default_checks[] = {
-    {"/etc/apache2", "apache2ctl -t"},
-    {"/etc/chrony", "chronyd -p"},
-    {"/etc/dnsmasq.conf", "dnsmasq --test -7 /etc/dnsmasq.d"},
-    {"/etc/dnsmasq.d", "dnsmasq --test -7 /etc/dnsmasq.d"},
-    {"/etc/dovecot", "doveconf -n"},
-    {"/etc/haproxy", "haproxy -c -f /etc/haproxy/haproxy.cfg"},
-    {"/etc/nginx", "nginx -t"},
-    {"/etc/php/8.2/fpm", "php-fpm8.2 -t"},
-    {"/etc/rsyslog.conf", "rsyslogd -N1"},
-    {"/etc/rsyslog.d", "rsyslogd -N1"},
-    {"/etc/squid", "squid -k parse"},
-    {"/etc/unbound", "unbound-checkconf"},
-};
-
-static const char *default_check_find(const char *path)
+void default_check_explain(const struct synced *synced, struct arena *arena)
 {
-	for (size_t at = 0; at < sizeof default_checks / sizeof *default_checks; at++)
-		if (synced_rest(default_checks[at].path, path) != NULL)
-			return default_checks[at].command;
-	return NULL;
-}
-
-static bool default_check_passes(const char *command, struct arena *arena)
-{
-	return shell_run(&(struct shell_job){.command = command, .is_like_unit = true}, arena).failure == NULL;
-}
-
-void default_check_add(struct synced *synced, struct arena *arena)
-{
-	const char *command = default_check_find(synced->path);
-	if (command == NULL ||
-	    !default_check_passes(arena_format(arena, "command -v %.*s", (int)strcspn(command, " "), command), arena))
-		return;
-	if (!default_check_passes(command, arena)) {
-		command_warn("%s gets no check, because '%s' fails now; to add it anyway, pass --check '%s'",
-		             synced->path, command, command);
-		return;
+	const struct known_matches matches = known_match(synced, NULL, 0, arena);
+	bool is_guarded = synced->checks.count != 0 || synced->tests.count != 0 || synced_is_users(synced);
+	for (const struct known_match *match = matches.all; match < matches.all + matches.count; match++) {
+		const char *command = match->check ?: synced->has_default_test ? match->test : NULL;
+		is_guarded |= command != NULL;
+		if (command != NULL && !match->service->is_mandatory)
+			command_note("%s gets the %s %s; to drop it, pass --check ''", synced->path,
+			             match->check != NULL ? "check" : "test",
+			             match->check != NULL ? synced_quote(command, arena) : "of its service");
 	}
-	synced->checks = (struct setting_list){.words = arena_zero(arena, 2, sizeof(char *)), .count = 1};
-	synced->checks.words[0] = command;
-	command_note("%s gets the check '%s'; to drop it, pass --check ''", synced->path, command);
+	if (!is_guarded && synced->reloads.count != 0)
+		command_note("%s has neither a check nor a test here, so a typo would be installed and reloaded; pass "
+		             "--check or --test",
+		             synced->path);
+}
+
+void default_check_try(const struct synced *synced, struct arena *arena)
+{
+	if (synced->checks.count != 0 || !known_is_optional(synced->path))
+		return;
+	const char *failure = checks_run(synced, NULL, arena).failure;
+	if (failure != NULL)
+		command_warn("%s on the current files; no changes will be synced until it passes", failure);
 }

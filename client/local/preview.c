@@ -10,9 +10,11 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/label.h"
 #include "base/metadata.h"
 #include "base/mount_table.h"
@@ -22,6 +24,9 @@
 #include "client/local/mounts.h"
 #include "client/local/namespace.h"
 #include "client/local/writer_file.h"
+
+/* Opening a file for writing copies it into the layer, so a large log must not be able to use up the memory. */
+constexpr unsigned long long LAYER_WRITTEN_BYTES_MAX = 256 << 20;
 
 /* The working directory is the top of the layer, which no other user can reach. The real files may belong to another
  * user, who can replace any of their directories by a symbolic link, so no link among them is followed. */
@@ -95,18 +100,29 @@ const struct preview *preview_extend_to_mounts(const struct preview *previews, s
 	return all;
 }
 
-/* Opens the deepest existing directory above all changes. */
-static bool layer_open_top(struct layer *layer, const struct preview *preview)
+/* The deepest existing directory that contains the tree and all changes. */
+static const char *preview_find_top(const struct preview *preview, struct arena *arena)
 {
-	char *top = dirname(arena_format(&layer->arena, "%s", preview->files[0].path));
+	char *top = dirname(arena_format(arena, "%s", preview->files[0].path));
+	while (preview->tree != NULL && preview_rest(preview->tree, top) != NULL)
+		top = dirname(top);
 	for (size_t at = 0; at < preview->count; at++)
 		while (top[1] != '\0' && preview_rest(top, preview->files[at].path) == NULL)
 			top = dirname(top);
-	while (top[1] != '\0' && (layer->below = path_open_direct(AT_FDCWD, top, O_PATH | O_DIRECTORY)) < 0)
-		top = dirname(top);
-	layer->top = top;
+	for (; top[1] != '\0'; top = dirname(top)) {
+		AUTO_FD int fd = path_open_direct(AT_FDCWD, top, O_PATH | O_DIRECTORY);
+		if (fd >= 0)
+			break;
+	}
+	return top;
+}
+
+static bool layer_open_top(struct layer *layer, const struct preview *preview)
+{
+	layer->top = preview_find_top(preview, &layer->arena);
 	errno = EINVAL; /* the root cannot be covered */
-	return layer->below >= 0;
+	return layer->top[1] != '\0' &&
+	       (layer->below = path_open_direct(AT_FDCWD, layer->top, O_PATH | O_DIRECTORY)) >= 0;
 }
 
 /* Of the real file with this name in the layer. False: see errno. */
@@ -253,13 +269,28 @@ static bool layer_attach_mount(struct layer *layer, const struct preview *previe
 	return inside.count == 0 || preview_show(&inside);
 }
 
-/* The overlay goes on top of the layer, whatever name that has by now. */
+static bool layer_limit_writes(struct layer *layer)
+{
+	struct statvfs facts;
+	if (statvfs(".", &facts) != 0)
+		return false;
+	unsigned long long used_bytes = (unsigned long long)(facts.f_blocks - facts.f_bfree) * facts.f_frsize;
+	return mount(NULL, ".", NULL, MS_REMOUNT,
+	             arena_format(&layer->arena, "size=%llu", used_bytes + LAYER_WRITTEN_BYTES_MAX)) == 0;
+}
+
+/* The overlay goes on top of the tmpfs that holds the layer, whatever name that has by now. */
 static bool layer_mount(struct layer *layer, const struct preview *preview)
 {
 	int top = namespace_cover("etcfs-check", layer->top, 0);
-	return top >= 0 && fchdir(top) == 0 && layer_copy_attributes(layer, ".") && layer_fill(layer, preview) &&
-	       mount("etcfs-check", ".", "overlay", MS_RDONLY,
-	             arena_format(&layer->arena, "lowerdir=.:/proc/self/fd/%d", layer->below)) == 0;
+	if (top < 0 || fchdir(top) != 0 || mkdir("work", 0700) != 0 || mkdir("layer", 0700) != 0 || chdir("layer") != 0)
+		return false;
+	if (!layer_copy_attributes(layer, ".") || !layer_fill(layer, preview) || fchdir(top) != 0)
+		return false;
+	return layer_limit_writes(layer) &&
+	       mount("etcfs-check", ".", "overlay", 0,
+	             arena_format(&layer->arena, "lowerdir=/proc/self/fd/%d,upperdir=layer,workdir=work",
+	                          layer->below)) == 0;
 }
 
 /* The descriptors stay open until the process starts the check, or exits. */
@@ -279,14 +310,37 @@ static bool preview_show(const struct preview *preview)
 	return is_shown;
 }
 
+/* Linux stacks at most two overlays, and the real directory may be on one. So of the previews whose layers would cover
+ * each other, the outermost takes the files of the others. */
+static struct preview *previews_merge(const struct preview *previews, size_t count, struct arena *arena)
+{
+	struct preview *merged = arena_zero(arena, count + 1, sizeof *merged);
+	const char **tops = arena_zero(arena, count + 1, sizeof *tops);
+	for (size_t at = 0; at < count; at++)
+		tops[at] = previews[at].count != 0 ? preview_find_top(&previews[at], arena) : NULL;
+	for (size_t at = 0; at < count; at++) {
+		size_t outer = at;
+		for (size_t other = 0; other < count && tops[at] != NULL; other++)
+			if (tops[other] != NULL && (preview_rest(tops[other], tops[outer]) != NULL ||
+			                            (other < outer && strcmp(tops[other], tops[outer]) == 0)))
+				outer = other;
+		merged[outer].tree = tops[outer];
+		for (size_t file = 0; file < previews[at].count; file++)
+			preview_add(&merged[outer], &previews[at].files[file], arena);
+	}
+	return merged;
+}
+
 /* The working directory is entered again, because it may be covered now. */
 bool preview_enter(const struct preview *previews, size_t count)
 {
+	AUTO_ARENA struct arena arena = {0};
 	char here[PATH_MAX];
 	bool has_here = getcwd(here, sizeof here) != NULL;
 	if ((unshare(CLONE_NEWNS) != 0 && (geteuid() == 0 || !namespace_unshare_user())) ||
 	    mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0)
 		return false;
+	previews = previews_merge(previews, count, &arena);
 	for (size_t at = 0; at < count; at++)
 		if (previews[at].count != 0 && !preview_show(&previews[at]))
 			return false;

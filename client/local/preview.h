@@ -3,8 +3,8 @@
  * Shows changes of files to one process, under their usual names, before they are made. So `nginx -t` checks the new
  * files while every other program still has the old ones, and a crash leaves nothing to undo.
  *
- * The changes are a layer in memory above the real directory, read-only, in a mount namespace of the process (Linux:
- * Documentation/filesystems/overlayfs.rst, "Multiple lower layers").
+ * The changes are a layer in memory above the real directory, in a mount namespace of the process (Linux:
+ * Documentation/filesystems/overlayfs.rst). What the process writes there goes into that layer, and ends with it.
  */
 #pragma once
 
@@ -28,6 +28,7 @@ struct preview_file {
 struct preview {
 	struct preview_file *files;
 	size_t count;
+	const char *tree; /* The layer covers this whole directory, even if the changes are deeper. May be NULL. */
 };
 
 void preview_add(struct preview *preview, const struct preview_file *file, struct arena *arena);

@@ -16,6 +16,7 @@
 #include "base/temporary_name.h"
 #include "base/visible.h"
 #include "client/local/except.h"
+#include "client/local/known.h"
 
 enum {
 	SYNCED_FILE_BYTES_MAX = 64 << 10,
@@ -233,6 +234,11 @@ void synced_add_groups(struct synced *synced, const char *groups, struct arena *
 	synced->groups = synced->groups != NULL ? arena_format(arena, "%s,%s", synced->groups, groups) : groups;
 }
 
+struct setting_list synced_own_tests(const struct synced *synced)
+{
+	return synced->has_default_test ? (struct setting_list){0} : synced->tests;
+}
+
 static void options_add(struct synced_options *options, const char *name, const char *value, struct arena *arena)
 {
 	options->all = arena_more(arena, options->all, options->count, sizeof *options->all);
@@ -248,9 +254,11 @@ struct synced_options synced_options(const struct synced *synced, struct arena *
 		options_add(&options, "except", synced->except[at], arena);
 	for (size_t at = 0; at < synced->checks.count; at++)
 		options_add(&options, "check", synced->checks.words[at], arena);
+	if (synced->has_no_check)
+		options_add(&options, "check", "", arena);
 	for (size_t at = 0; at < synced->reloads.count; at++)
 		options_add(&options, "reload", synced->reloads.words[at], arena);
-	for (size_t at = 0; at < synced->tests.count; at++)
+	for (size_t at = 0; at < synced_own_tests(synced).count; at++)
 		options_add(&options, "test", synced->tests.words[at], arena);
 	if (synced->test_timeout != NULL)
 		options_add(&options, "test-timeout", synced->test_timeout, arena);
@@ -290,7 +298,7 @@ static const char *synced_default_key(const struct synced *synced)
 
 const char *synced_quote(const char *word, struct arena *arena)
 {
-	if (strpbrk(word, " \t!\"#$&'()*;<>?[\\]^`{|}~") == NULL)
+	if (word[0] != '\0' && strpbrk(word, " \t!\"#$&'()*;<>?[\\]^`{|}~") == NULL)
 		return word;
 	char *quoted = arena_zero(arena, strlen(word) + 1, sizeof "'\\''"), *end = quoted;
 	for (; *word != '\0'; word++)
@@ -330,7 +338,7 @@ static const char *synced_format(const struct synced *synced, struct arena *aren
 bool synced_equal(const struct synced *left, const struct synced *right)
 {
 	AUTO_ARENA struct arena arena = {0};
-	return strcmp(left->mistake ?: "", right->mistake ?: "") == 0 &&
+	return strcmp(left->mistake ?: "", right->mistake ?: "") == 0 && left->tests.count == right->tests.count &&
 	       strcmp(synced_format(left, &arena), synced_format(right, &arena)) == 0;
 }
 
@@ -403,7 +411,8 @@ static enum err synced_check_path(const struct synced *synced, struct arena *are
 static enum err synced_check_value(const char *name, const char *value, struct problem *problem)
 {
 	struct bytes text = bytes_of_string(value != NULL ? value : "-");
-	if (text.size == 0 || !visible_is_plain(text) || setting_trim(text).size != text.size)
+	if ((text.size == 0 && strcmp(name, "check") != 0) || !visible_is_plain(text) ||
+	    setting_trim(text).size != text.size)
 		return problem_set(
 		    problem,
 		    "invalid value '%s' for %s; must be a single, non-empty line without leading or trailing spaces",
@@ -445,7 +454,9 @@ static enum err synced_read_test_timeout(struct synced *synced, struct problem *
 	    synced->test_timeout_ms < SYNCED_TEST_MS_MIN || synced->test_timeout_ms > SYNCED_TEST_MS_MAX)
 		return problem_set(problem, "invalid value '%s' for --test-timeout; must be from 1s to 1h, such as 30s",
 		                   synced->test_timeout);
-	return synced->tests.count != 0 ? ERR_OK : problem_set(problem, "--test-timeout can only be used with --test");
+	return synced_own_tests(synced).count != 0
+	           ? ERR_OK
+	           : problem_set(problem, "--test-timeout can only be used with --test");
 }
 
 const char *synced_file_name(const struct synced *synced, struct arena *arena)
@@ -465,6 +476,7 @@ enum err synced_complete(struct synced *synced, struct arena *arena, struct prob
 		TRY(synced_check_path(synced, arena, ret_problem));
 	synced->is_system_file = synced->is_system_file && !is_users && synced_never(synced->path) != NULL;
 	synced->is_unstaged = synced->is_unstaged && !is_users;
+	synced->has_no_check = synced->has_no_check && synced->checks.count == 0 && known_is_optional(synced->path);
 	if (is_users && synced->checks.count != 0)
 		return problem_set(ret_problem, "--check cannot be used with --users: accounts are always validated");
 	if (is_users && synced->tests.count != 0)
@@ -491,6 +503,7 @@ enum err synced_complete(struct synced *synced, struct arena *arena, struct prob
 		return problem_set(ret_problem,
 		                   "the options are too long; move long --check or --reload commands into a script");
 	synced->file = synced_file_name(synced, arena);
+	known_set_tests(synced, arena);
 	return ERR_OK;
 }
 
@@ -531,6 +544,8 @@ static enum err synced_parse_line(const struct setting_line *line, struct arena 
 		synced->key = value;
 	else if (strcmp(name, "except") == 0)
 		synced_append(&synced->except, &synced->except_count, value, arena);
+	else if (strcmp(name, "check") == 0 && value[0] == '\0')
+		synced->has_no_check = true;
 	else if (strcmp(name, "check") == 0)
 		synced_append(&synced->checks.words, &synced->checks.count, value, arena);
 	else if (strcmp(name, "reload") == 0)

@@ -40,6 +40,8 @@ struct synced {
 	bool is_system_file; /* --allow-system-file, and the path needs it */
 	bool is_unstaged;    /* the machine has opted out of the path's rollout plan */
 	bool is_imported; /* by etcfs sync import, so the machine's own files are never published: sync/policy/join.h */
+	bool has_no_check;          /* --check '' has turned off the row of its service: client/local/known.h */
+	bool has_default_test;      /* `tests` comes from that row, and is not saved. */
 	bool skips_built_in_checks; /* For one etcfs sync pull --check; it is never saved. */
 	const char *mistake;        /* in its file, with the remedy; NULL: there is none */
 };
@@ -59,7 +61,9 @@ const char *synced_file_name(const struct synced *synced, struct arena *arena);
 void synced_add_groups(struct synced *synced, const char *groups, struct arena *arena);
 /* Parses "hold" or "cluster". */
 enum err synced_set_conflict(struct synced *synced, const char *word, struct problem *ret_problem);
-/* Whether its values can be saved and used. Sets `file`, `test_timeout_ms`, and `key` if that is NULL. */
+/* The tests that were given with --test. */
+struct setting_list synced_own_tests(const struct synced *synced);
+/* Whether its values can be saved and used. Sets `file`, `test_timeout_ms`, a default test, and `key` if it is NULL. */
 enum err synced_complete(struct synced *synced, struct arena *arena, struct problem *ret_problem);
 /* After that, for etcfs sync add: refuses what is only tolerated in the lists of older releases. */
 enum err synced_check_new(const struct synced *synced, struct problem *ret_problem);

@@ -18,6 +18,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "client/local/known.h"
 #include "client/reload/capture.h"
 #include "client/terminal/signals.h"
 
@@ -33,11 +34,7 @@ static _Noreturn void shell_become(const struct shell_job *job, const struct cap
 	/* sd_booted(3). Without a PATH, the default below applies, which has the same directories as systemd's. */
 	if (job->is_like_unit && access("/run/systemd/system", F_OK) == 0 && (clearenv() != 0 || chdir("/") != 0))
 		_exit(SHELL_NOT_STARTED);
-	const char *path = getenv("PATH");
-	setenv("PATH",
-	       arena_format(arena, "%s:/usr/sbin:/sbin",
-	                    path != NULL ? path : "/usr/local/sbin:/usr/local/bin:/usr/bin:/bin"),
-	       1);
+	setenv("PATH", known_search_path(arena), 1);
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	signal(SIGIO, SIG_DFL);
 	if (capture != NULL) {

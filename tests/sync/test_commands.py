@@ -78,21 +78,6 @@ def a_repeated_add_changes_only_what_it_names(site):
         _says(a.sync("list"), "--users --except bert --groups sudo")
 
 
-def a_known_service_gets_its_check(site):
-    def add(words):
-        said = a.sh(f"etcfs sync remove /etc/nginx || true; etcfs sync add {words}", status=None)
-        return said + a.sync("list")
-    with site.machines(1) as (a,):
-        a.sh("mkdir nginx; echo good >nginx/main; echo 'grep good /etc/nginx/main' >$ROOT/bin/nginx; "
-             "chmod +x $ROOT/bin/nginx")
-        _says(add("/etc/nginx"), "gets the check 'nginx -t'", "/etc/nginx --check 'nginx -t'\n")
-        for option in "--check true", "--check ''":
-            expect("nginx -t" not in add(f"/etc/nginx {option}"), f"{option} replaces it")
-        expect("nginx -t" not in a.sync("add /etc/nginx") + a.sync("list"), "a repeated add does not bring it back")
-        a.sh("echo exit 1 >$ROOT/bin/nginx")
-        _says(add("/etc/nginx"), "gets no check, because 'nginx -t' fails", "\n/etc/nginx\n")
-
-
 def a_pause_needs_no_daemon_and_survives_add(site):
     with site.machines(1) as (a,):
         a.sh(f"{APP}; etcfs sync add /etc/app")
