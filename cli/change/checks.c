@@ -49,6 +49,7 @@ static void checks_note_read(struct plan *plan, const char *key)
 struct place {
 	const char *key, *path;
 	const struct synced *synced; /* NULL for the mount */
+	bool is_optional;            /* It has no check of its own, so a file that cannot be shown is left out. */
 };
 
 /* Returns NULL if the place does not show the key. */
@@ -114,7 +115,7 @@ static enum cli_exit place_preview(const struct plan *plan, const struct place *
 {
 	for (struct planned_file *file = plan->files; file < plan->files + plan->count; file++) {
 		struct preview_file shown = {.path = place_find_path(place, file->key, plan->change->arena)};
-		if (shown.path == NULL)
+		if (shown.path == NULL || (place->is_optional && file->form == PLANNED_UNRENDERABLE))
 			continue;
 		if (place->synced != NULL && file->form == PLANNED_UNRENDERABLE)
 			return checks_refuse_unchecked(shown.path, "its template cannot be rendered on this machine");
@@ -134,7 +135,8 @@ static enum cli_exit place_preview_mount(const struct plan *plan, struct preview
 	const Etcfs__Control__StatusResponse *node;
 	TRY_EXIT(client_ask(plan->change->invocation, "status", &request.base, plan->change->arena, &node));
 	AUTO_FREE char *mount = command_is_path(node->mount) ? realpath(node->mount, NULL) : NULL;
-	return mount != NULL ? place_preview(plan, &(struct place){node->mount_key, mount, NULL}, preview) : EXIT_OK;
+	return mount != NULL ? place_preview(plan, &(struct place){.key = node->mount_key, .path = mount}, preview)
+	                     : EXIT_OK;
 }
 
 /* ---- --check ---- */
@@ -156,8 +158,9 @@ static enum cli_exit checks_run_given(struct plan *plan)
 	for (size_t at = 0; at < list.count; at++) {
 		const struct synced *synced = &list.all[at];
 		if (synced->mistake == NULL && !synced_is_users(synced))
-			TRY_EXIT(
-			    place_preview(plan, &(struct place){synced->key, synced->path, synced}, &previews[at]));
+			TRY_EXIT(place_preview(
+			    plan, &(struct place){.key = synced->key, .path = synced->path, .synced = synced},
+			    &previews[at]));
 		shown += previews[at].count;
 	}
 	if (shown == 0 && plan->count != 0)
@@ -237,22 +240,57 @@ static enum cli_exit checks_report(const struct plan *plan, const struct place *
 	return EXIT_OK;
 }
 
-static enum cli_exit checks_run_of_path(struct plan *plan, const struct synced *synced)
+static enum cli_exit checks_preview_path(const struct plan *plan, const struct synced *synced, struct preview *preview)
 {
-	const struct place place = {synced->key, synced->path, synced};
-	struct preview preview = {0};
-	if (synced->mistake != NULL || checks_count(synced) == 0)
+	if (synced->mistake != NULL || synced_is_users(synced))
 		return EXIT_OK;
-	if (plan->change->why_unchecked != NULL && scope_overlaps(bytes_of_string(synced->key), plan->change->path))
-		return checks_refuse_unchecked(synced->path, plan->change->why_unchecked);
-	TRY_EXIT(place_preview(plan, &place, &preview));
-	if (preview.count == 0)
-		return EXIT_OK;
-	checks_note_read(plan, synced->key);
-	const struct shell_result result = checks_run(synced, &preview, plan->change->arena);
-	return result.failure == NULL
-	           ? EXIT_OK
-	           : checks_report(plan, &place, result, checks_run(synced, NULL, plan->change->arena));
+	const struct place place = {synced->key, synced->path, synced, .is_optional = checks_count(synced) == 0};
+	preview->tree = synced->path;
+	if (plan->change->why_unchecked == NULL || !scope_overlaps(bytes_of_string(synced->key), plan->change->path))
+		return place_preview(plan, &place, preview);
+	return place.is_optional ? EXIT_OK : checks_refuse_unchecked(synced->path, plan->change->why_unchecked);
+}
+
+/* A check may read the files of any path, such as a certificate, so each check sees the changes of all paths. Those
+ * without a check are loaded only if some check will run. The previews stay empty otherwise. */
+static enum cli_exit checks_preview_paths(const struct plan *plan, const struct synced_list *paths,
+                                          struct preview *previews)
+{
+	bool will_check = false;
+	for (size_t at = 0; at < paths->count; at++) {
+		if (checks_count(&paths->all[at]) != 0)
+			TRY_EXIT(checks_preview_path(plan, &paths->all[at], &previews[at]));
+		will_check |= previews[at].count != 0;
+	}
+	for (size_t at = 0; at < paths->count && will_check; at++)
+		if (previews[at].tree == NULL)
+			TRY_EXIT(checks_preview_path(plan, &paths->all[at], &previews[at]));
+	return EXIT_OK;
+}
+
+static enum cli_exit checks_run_of_paths(struct plan *plan, const struct synced_list *paths)
+{
+	struct arena *arena = plan->change->arena;
+	struct preview *previews = arena_zero(arena, paths->count + 1, sizeof *previews);
+	const struct synced *passed = NULL;
+	TRY_EXIT(checks_preview_paths(plan, paths, previews));
+	for (size_t at = 0; at < paths->count; at++) {
+		const struct synced *synced = &paths->all[at];
+		if (previews[at].count == 0)
+			continue;
+		checks_note_read(plan, synced->key);
+		if (checks_count(synced) == 0 ||
+		    (passed != NULL && checks_equal(passed, synced, previews, paths->count)))
+			continue;
+		const struct shell_result result = checks_run_with_all(synced, previews, paths->count, arena);
+		if (result.failure == NULL)
+			passed = synced;
+		else
+			TRY_EXIT(checks_report(
+			    plan, &(struct place){.key = synced->key, .path = synced->path, .synced = synced}, result,
+			    checks_run(synced, NULL, arena)));
+	}
+	return EXIT_OK;
 }
 
 /* Whether a change is at or below a key that the service reads, or removes a directory above one. */
@@ -302,8 +340,7 @@ static enum cli_exit checks_run_of_machine(struct plan *plan)
 	struct problem problem;
 	if (synced_read(plan->change->arena, &paths, &problem) != ERR_OK)
 		return checks_refuse_unchecked("this change", problem.text);
-	for (size_t at = 0; at < paths.count; at++)
-		TRY_EXIT(checks_run_of_path(plan, &paths.all[at]));
+	TRY_EXIT(checks_run_of_paths(plan, &paths));
 	for (size_t at = 0; at < services.count; at++)
 		TRY_EXIT(checks_run_of_service(plan, &services.all[at]));
 	return EXIT_OK;

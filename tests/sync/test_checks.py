@@ -61,6 +61,18 @@ def the_check_sees_exactly_what_will_be_there(site):
             expect((b.root / "seen").read_text() == b.sh(listing) == a.sh(listing), f"after {script}")
 
 
+def a_command_checks_its_changes_to_all_paths_together(site):
+    """Three files in /etc need more layers than Linux can stack."""
+    with site.machines(1) as (a,):
+        a.sh("mkdir -p app/sub; for name in app/sub/main one two three; do echo old >$name; done")
+        a.sync("add /etc/one /etc/two /etc/three")
+        a.sync("add /etc/app --check 'cd /etc; test $(sort -u app/sub/main one two three | wc -l) = 1'")
+        for names, status in ("app/sub/main one two", 1), ("app/sub/main one two three", 0):
+            save(a / "editor", f"cd $1; sed -i s/old/new/ {names}")
+            said = a.sh("TMPDIR=$ROOT EDITOR='sh /etc/editor' etcfs edit /", status=status)
+            expect(("exited with status 1" in said) == (status == 1), said)
+
+
 def a_file_that_changes_during_its_check_is_checked_again(site):
     check = "--check '! grep bad /etc/app/main && { ! grep two /etc/app/main || echo bad >/etc/app/main; }'"
     with site.syncing(1, APP, check) as (a,):
