@@ -261,3 +261,16 @@ const char *path_strerror(int error)
 	             "something that this user does not own; if that is intended, specify the real path"
 	           : strerror(error);
 }
+
+const char *path_clean(const char *path, struct arena *arena)
+{
+	char *rest = arena_format(arena, "%s", path);
+	char *clean = arena_zero(arena, strlen(rest) + 2, 1), *end = clean;
+	for (const char *name; (name = strsep(&rest, "/")) != NULL;) {
+		if (strcmp(name, "..") == 0 && end != clean)
+			*(end = strrchr(clean, '/')) = '\0';
+		else if (name[0] != '\0' && strcmp(name, ".") != 0 && strcmp(name, "..") != 0)
+			end = stpcpy(stpcpy(end, "/"), name);
+	}
+	return clean[0] != '\0' ? clean : "/";
+}

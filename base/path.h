@@ -17,6 +17,8 @@
 #include <stdbool.h>
 #include <sys/stat.h>
 
+#include "base/arena.h"
+
 /* A name in an open directory. The name need not exist. */
 struct path_place {
 	int directory; /* O_PATH; -1: none */
@@ -51,6 +53,9 @@ struct path_link {
 };
 /* Reads a link without accessing its target. The directories above it must not be links. */
 bool path_read_link(const char *path, struct path_link *ret_link);
+
+/* Removes "//", ".", ".." and a '/' at the end from an absolute path, without looking at any file. */
+const char *path_clean(const char *path, struct arena *arena);
 
 /* Like strerror(3), but explains ENOLINK. */
 const char *path_strerror(int error);

@@ -36,7 +36,8 @@ enum argument_type {
 	ARG_KEY_TO_SYNC, /* A raw key that keeps its meaning even if it is also a synced path. */
 	ARG_PATH_TO_READ,
 	ARG_PATH_TO_CHANGE,
-	ARG_PATH_TO_EDIT, /* A path to change for which the history does not matter. */
+	ARG_PATH_TO_EDIT,  /* A path to change for which the history does not matter. */
+	ARG_PATH_TO_SERVE, /* The same, for a service on this machine, so the paths of other members do not count. */
 	ARG_TYPE_COUNT,
 };
 

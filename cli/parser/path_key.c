@@ -70,6 +70,9 @@ static const char *path_key_name(const char *path, struct arena *arena)
 		key = path_key_name(directory, arena);
 	if (key == NULL)
 		return NULL;
+	errno = ENOENT; /* As for the kernel, there is no way through a directory that does not exist. */
+	if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
+		return NULL;
 	struct filename_meaning meaning = filename_parse(name, arena);
 	if (meaning.kind == FILENAME_ORDINARY || meaning.kind == FILENAME_SHADOWED)
 		name = path_key_text(meaning.segment, arena);

@@ -3,7 +3,10 @@
 
 #include <string.h>
 
+#include "base/path.h"
 #include "base/proto.h"
+#include "base/visible.h"
+#include "cli/common/member_lists.h"
 #include "cli/parser/alias.h"
 #include "cli/parser/alias_note.h"
 #include "cli/parser/path_key.h"
@@ -13,15 +16,18 @@ static const struct resolve_rules {
 	bool changes;
 	bool follows_aliases; /* Otherwise an alias is a key, and only gets a note. */
 	bool ignores_history; /* Only a key that exists now, under exactly this name, outranks an alias. */
-	bool ignores_synced;
-	bool keeps_links; /* With --exec or --reload, the command follows the links on the mount itself. */
+	bool ignores_synced, ignores_members;
+	bool cleans;       /* The word is a path, in which "//", "." and ".." are not names. */
+	bool is_in_backup; /* The key need not exist in the cluster. */
+	bool keeps_links;  /* With --exec or --reload, the command follows the links on the mount itself. */
 } resolve_rules[ARG_TYPE_COUNT] = {
     [ARG_RAW_KEY_TO_CHANGE] = {.changes = true},
     [ARG_RAW_KEY_TO_WATCH] = {.keeps_links = true},
-    [ARG_KEY_TO_SYNC] = {.ignores_synced = true},
+    [ARG_KEY_TO_SYNC] = {.ignores_synced = true, .ignores_members = true},
     [ARG_PATH_TO_READ] = {.follows_aliases = true},
     [ARG_PATH_TO_CHANGE] = {.follows_aliases = true, .changes = true},
     [ARG_PATH_TO_EDIT] = {.follows_aliases = true, .changes = true, .ignores_history = true},
+    [ARG_PATH_TO_SERVE] = {.follows_aliases = true, .changes = true, .ignores_history = true, .ignores_members = true},
 };
 
 struct resolver {
@@ -147,6 +153,90 @@ static enum cli_exit resolve_indirect(struct resolver *resolver)
 	return is_alias ? resolve_alias(resolver, &alias) : EXIT_OK;
 }
 
+/* ---- absolute words ---- */
+
+/* The word as a filesystem reads it. It keeps a '/' at its end if it can only be a directory. */
+static const char *resolve_clean(const char *word, struct arena *arena)
+{
+	const char *last = strrchr(word, '/') + 1, *clean = path_clean(word, arena);
+	bool is_directory = last[0] == '\0' || strcmp(last, ".") == 0 || strcmp(last, "..") == 0;
+	return path_key_keep_slash(is_directory ? "/" : word, clean, arena);
+}
+
+/* An etcd client's key can contain "//" or "..", and commands that work on the history must be able to name it. */
+static void resolve_unclean(struct resolver *resolver, const char *clean)
+{
+	const char *word = resolver->key ?: resolver->word;
+	if (word != resolver->word || strcmp(word, clean) == 0)
+		return;
+	bool is_key = !resolver->rules.ignores_history && strcmp(word + strlen(word) - 2, "//") != 0 &&
+	              resolve_look_up(resolver, word) == ERR_OK;
+	resolver->key = is_key ? word : clean;
+}
+
+/* A path in /etc that this machine does not sync has the key that the members give it. */
+static enum cli_exit resolve_by_members(struct resolver *resolver, const char *path)
+{
+	struct arena *arena = resolver->arena;
+	const struct member_paths paths = member_paths_read(&resolver->lookup, arena);
+	const char *first = NULL;
+	for (const struct member_path *other = paths.all; other < paths.all + paths.count; other++) {
+		const char *rest = synced_rest(other->synced.path, path);
+		if (rest == NULL)
+			continue;
+		const char *key = arena_format(arena, "%s%s", other->synced.key, rest);
+		if (first != NULL && strcmp(key, resolver->key) != 0)
+			return command_fail(
+			    EXIT_USAGE, "%s is the key %s on %s, but %s on %s; specify one of these keys", path,
+			    resolver->key, visible_string(first, arena), key, visible_string(other->member, arena));
+		first = first ?: other->member;
+		resolver->key = key;
+	}
+	return EXIT_OK;
+}
+
+static const char *resolve_guess_key(const struct resolver *resolver, const char *path)
+{
+	struct alias alias;
+	const char *rest = synced_rest("/etc", path), *usual = rest[0] != '\0' ? rest : "/";
+	if (!alias_find(path, resolver->arena, &alias) || alias.is_foreign)
+		return usual;
+	alias_finish(&alias, ALIAS_ASSUME_NO_LINKS, resolver->arena);
+	return alias_key(&alias, resolver->node, resolver->arena) ?: usual;
+}
+
+/* The user means a file in some machine's /etc, and nobody would read a key of that name. A cluster that has a key /etc
+ * does use such keys, and so did one that has this key in its history. */
+static enum cli_exit resolve_refuse_etc(struct resolver *resolver, const char *path)
+{
+	struct resolver present = *resolver;
+	present.rules.ignores_history = true;
+	TRY_EXIT(resolve_known_key(&present, "/etc"));
+	if (present.key == NULL && resolver->rules.follows_aliases)
+		TRY_EXIT(resolve_known_key(resolver, path));
+	if (present.key != NULL || resolver->key != NULL)
+		return EXIT_OK;
+	return command_fail(
+	    EXIT_USAGE,
+	    "%s is not a synced path as far as this machine knows; specify its key, which is probably %s. "
+	    "For keys that really begin with /etc, first create the directory etc on the mount",
+	    path, resolve_guess_key(&present, path));
+}
+
+static enum cli_exit resolve_absolute(struct resolver *resolver)
+{
+	const char *clean = resolve_clean(resolver->word, resolver->arena);
+	bool is_in_etc = synced_rest("/etc", clean) != NULL && !resolver->rules.ignores_members;
+	if (is_in_etc && resolver->key == NULL) {
+		TRY_EXIT(resolve_by_members(resolver, clean));
+		if (resolver->key == NULL && resolver->rules.changes && !resolver->rules.is_in_backup)
+			TRY_EXIT(resolve_refuse_etc(resolver, clean));
+	}
+	if (resolver->rules.cleans)
+		resolve_unclean(resolver, clean);
+	return EXIT_OK;
+}
+
 /* ---- all words ---- */
 
 static enum cli_exit resolve_path(struct resolver *resolver)
@@ -161,9 +251,12 @@ static enum cli_exit resolve_path(struct resolver *resolver)
 }
 
 /* This machine's links say nothing about the keys of a backup, or of a remote node. */
-static struct resolve_rules resolve_rules_of(enum argument_type type, const struct invocation *invocation)
+static struct resolve_rules resolve_rules_of(enum argument_type type, const struct invocation *invocation,
+                                             const char **word)
 {
 	struct resolve_rules rules = resolve_rules[type];
+	rules.is_in_backup = invocation->from != NULL && word != &invocation->to;
+	rules.cleans = rules.follows_aliases && !rules.is_in_backup;
 	rules.follows_aliases &= invocation->from == NULL && !client_is_remote(invocation);
 	rules.keeps_links &= invocation->exec != NULL || invocation->reloads[0] != NULL;
 	return rules;
@@ -177,7 +270,7 @@ bool resolve_is_key(enum argument_type type)
 enum cli_exit resolve_key(enum argument_type type, const struct invocation *invocation, struct arena *arena,
                           const char **word)
 {
-	struct resolver resolver = {.rules = resolve_rules_of(type, invocation),
+	struct resolver resolver = {.rules = resolve_rules_of(type, invocation, word),
 	                            .lookup = *invocation,
 	                            .arena = arena,
 	                            .word = *word,
@@ -189,11 +282,13 @@ enum cli_exit resolve_key(enum argument_type type, const struct invocation *invo
 	if (**word != '/' && !resolver.is_path && invocation->forget) /* It is an observer's PROFILE/NAME. */
 		return EXIT_OK;
 	if (**word == '/' && !resolver.is_path && !resolver.rules.ignores_synced)
-		resolver.key = path_key_synced(*word, arena);
+		resolver.key = path_key_synced(resolve_clean(*word, arena), arena);
 	if (resolver.key == NULL && resolver.rules.follows_aliases)
 		status = resolve_indirect(&resolver);
 	if (status == EXIT_OK && resolver.key == NULL && resolver.is_path)
 		status = resolve_path(&resolver);
+	if (status == EXIT_OK && **word == '/' && !resolver.is_path)
+		status = resolve_absolute(&resolver);
 	if (status == EXIT_OK && resolver.key == NULL)
 		alias_note_print(invocation, *word, arena);
 	*word = resolver.key ?: *word;

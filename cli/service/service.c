@@ -323,7 +323,7 @@ const struct command cmd_service_add = {
     .group = "Your /etc",
     .summary = "check and reload a service after each change",
     .usage = "UNIT [PATH]",
-    .arguments = {{.type = ARG_TEXT}, {.type = ARG_PATH_TO_EDIT, .optional = true}},
+    .arguments = {{.type = ARG_TEXT}, {.type = ARG_PATH_TO_SERVE, .optional = true}},
     .options = {OPT_RELOAD_CHECK, OPT_RESTART},
     .amends = true,
     .run = command_service_add,

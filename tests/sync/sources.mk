@@ -11,6 +11,7 @@ SYNC_TESTS = \
 	tests/sync/test_files.py \
 	tests/sync/test_history.py \
 	tests/sync/test_hosts.py \
+	tests/sync/test_known_services.py \
 	tests/sync/test_labels.py \
 	tests/sync/test_links.py \
 	tests/sync/test_local_restore.py \
@@ -18,6 +19,7 @@ SYNC_TESTS = \
 	tests/sync/test_new_machines.py \
 	tests/sync/test_notify.py \
 	tests/sync/test_outside.py \
+	tests/sync/test_paths.py \
 	tests/sync/test_rollout.py \
 	tests/sync/test_rpm.py \
 	tests/sync/test_stages.py \

@@ -295,9 +295,9 @@ def other_commands_take_a_synced_path_for_its_key(site):
     with site.machines(1) as (a,):
         a.sh(APP)
         a.sync("add /etc/app --as /role/app")
-        a.sh("EDITOR='sed -i s/one/two/' etcfs edit /etc/app/main; etcfs put /etc/application other")
+        a.sh("EDITOR='sed -i s/one/two/' etcfs edit /etc/app/main")
         expect(site[1].etcfs("get", "/role/app/main") == "two\n", "edit has changed the key")
-        expect(site[1].etcfs("get", "/etc/application") == "other", "other paths are keys as they are")
+        expect("not a synced path" in a.sh("etcfs put /etc/application other", status=2), "a longer name is another")
         a.sync("diff /etc/app/typo", status=2)
         a.sync("pull /etc/app/typo", status=3)
         a.sync("pull /etc/app/main")
@@ -331,29 +331,29 @@ def keys_of_users_and_clients_are_never_taken(site):
 
     with site.machines(1) as (a,):
         site[1].mount.chmod(0o1777)  # like a name that a user took before the cluster had a mount
-        as_user("/haproxy/haproxy.cfg")
+        as_user("/balancer/balancer.cfg")
         site[1].mount.chmod(0o755)
-        expect("not owned by root" in a.sync("add --yes /etc/haproxy", status=1), "the directory is held")
-        a.sync("pull /etc/haproxy", status=1)
-        a.sync("remove /etc/haproxy")
-        expect("is not trusted" in a.sync("add --yes /etc/haproxy/haproxy.cfg", status=1), "so is a file in it")
-        expect(not (a / "haproxy").exists(), "nothing was taken")
-        a.sh("mkdir haproxy; echo good >haproxy/haproxy.cfg")
-        a.sync("add /etc/haproxy", status=1)
-        a.sync("push /etc/haproxy")
+        expect("not owned by root" in a.sync("add --yes /etc/balancer", status=1), "the directory is held")
+        a.sync("pull /etc/balancer", status=1)
+        a.sync("remove /etc/balancer")
+        expect("is not trusted" in a.sync("add --yes /etc/balancer/balancer.cfg", status=1), "so is a file in it")
+        expect(not (a / "balancer").exists(), "nothing was taken")
+        a.sh("mkdir balancer; echo good >balancer/balancer.cfg")
+        a.sync("add /etc/balancer", status=1)
+        a.sync("push /etc/balancer")
         expect("denied" in sh(f"setpriv --reuid 5 --regid 60 --clear-groups etcdctl --endpoints "
-                              f"{site[1].client_url} put /haproxy/new bad", status=1), "push has closed it")
-        site[1].etcfs("put", "/haproxy/bare", "shared")
+                              f"{site[1].client_url} put /balancer/new bad", status=1), "push has closed it")
+        site[1].etcfs("put", "/balancer/bare", "shared")
         sh("echo x >setuid; chmod 4755 setuid; mkfifo pipe; echo x >list; setfacl -m u:5:r list",
-           cwd=site[1] / "haproxy")
+           cwd=site[1] / "balancer")
         a.serve()
         for name, reason in (("bare", "clients can change"), ("setuid", "setgid bit"), ("pipe", "not a regular file"),
                              ("list", "access control list")):
-            a.wait_held(f"/etc/haproxy/{name}", reason)
-            until(lambda: f'sync_held file="/etc/haproxy/{name}"' in a.log.read_text(), ARRIVAL_SECONDS, "it is held")
-        expect(os.listdir(a / "haproxy") == ["haproxy.cfg"], "none was taken")
-        sh("rm bare; printf shared >bare", cwd=site[1] / "haproxy")
-        a.wait_for("haproxy/bare", "shared")
+            a.wait_held(f"/etc/balancer/{name}", reason)
+            until(lambda: f'sync_held file="/etc/balancer/{name}"' in a.log.read_text(), ARRIVAL_SECONDS, "it is held")
+        expect(os.listdir(a / "balancer") == ["balancer.cfg"], "none was taken")
+        sh("rm bare; printf shared >bare", cwd=site[1] / "balancer")
+        a.wait_for("balancer/bare", "shared")
 
 
 def local_files_that_cannot_travel_are_held(site):

@@ -201,7 +201,7 @@ def paths_are_those_of_other_commands(site):
                                  ("ssh", "../app/", "/web/app/"), ("app", "./link", "/web/app/link")):
             expect(json.loads(a.sh(f"cd {place}; etcfs rollout --json {WAIT} {word}"))["key"] == key, f"{word}")
         expect("not on an etcfs mount" in a.sh("cd app; etcfs rollout ../ssh", status=2), "a path that is not synced")
-        for typo in ("/wep", "/web/app/mian", "/etc/app"):
+        for typo in ("/wep", "/web/app/mian", "/etc/apq"):
             expect(f"{typo} does not exist in the cluster" in _rollout(site[1], f"{WAIT} {typo}", 3), "a typo")
         site[1].etcfs("put", "/unrelated", "1")
         site[1].etcfs("compact", "--yes", _revision(site[1], "/unrelated"))

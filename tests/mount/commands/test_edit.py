@@ -170,7 +170,7 @@ def an_edit_never_overwrites_a_change_by_others(cluster):
 def a_failed_edit_changes_nothing_and_keeps_the_copy(cluster):
     n1 = cluster[1]
     save(n1 / "kept", "old\n")
-    sh("ln -s kept tolink && mkdir pipes && mkfifo pipes/p", cwd=n1.mount)
+    sh("ln -s pipes/p tolink && mkdir pipes && mkfifo pipes/p", cwd=n1.mount)
     before = now(n1)
     with editor(n1, 'echo mine > "$1"; exit 3') as copies:
         said = n1.etcfs("edit", "/kept", status=1)

@@ -48,6 +48,9 @@ def _try_all_commands(cluster, node):
             if command == "sync add --as" and word.startswith("/etc/synced"):
                 meaning = "key"
             what = f"{command} takes {word} in {cwd} as {key}, and says '{note}'"
+            if command in ("put", "del") and meaning == "note" and word.startswith("/etc/"):
+                expect(key == "refused" and f"probably {KEY}." in note, what)
+                continue
             expect(key == (KEY if meaning == "file" else word), what)
             names_both = re.search(rf"specify ({node.mount}/app|/etc/bound|\.)/main.conf or its key {KEY}$", note)
             expect(names_both if meaning == "note" else not note, what)
