@@ -9,6 +9,7 @@ libsync_a_SOURCES = \
 	sync/machine/conffiles.c sync/machine/conffiles.h \
 	sync/machine/disk.c sync/machine/disk.h \
 	sync/machine/install.c sync/machine/install.h \
+	sync/machine/installations.c sync/machine/installations.h \
 	sync/machine/location.c sync/machine/location.h \
 	sync/machine/machine.c sync/machine/machine.h \
 	sync/machine/packages.c sync/machine/packages.h \
@@ -61,6 +62,7 @@ libsync_a_SOURCES = \
 	sync/round/round.c sync/round/round.h \
 	sync/round/status.c \
 	sync/round/tests.c \
+	sync/round/turns.c sync/round/turns.h \
 	sync/round/undo.c sync/round/undo.h \
 	sync/round/upgrades.c sync/round/upgrades.h \
 	sync/service/agreement.c sync/service/agreement.h \

@@ -17,6 +17,8 @@
 
 #define SESSION_KEEP_LOCAL "--except to keep the restricted files local"
 enum { SESSION_TRIES = 10, SESSION_AGAIN_MS = 100 };
+/* Another entry may keep the turn until its check times out. */
+constexpr unsigned SESSION_TURNS_MAX = 700;
 
 void session_close(struct session *session)
 {
@@ -136,7 +138,7 @@ void session_run(struct session *session, const struct synced *synced, enum roun
                  const struct choice *choice)
 {
 	struct round *round = &session->round;
-	for (int tries = 1;; tries++) {
+	for (unsigned tries = 0, lost_turns = 0;;) {
 		session_connect(session);
 		*round = (struct round){.invocation = session->invocation,
 		                        .synced = synced,
@@ -145,11 +147,12 @@ void session_run(struct session *session, const struct synced *synced, enum roun
 		                        .is_adding = session->is_adding,
 		                        .cluster = session->has_cluster ? &session->cluster : NULL,
 		                        .absence = session->absence.text,
+		                        .lost_turns = lost_turns,
 		                        .was_unwatched = !serve_is_running()};
 		round_run(round);
 		journal_versions(round);
 		if (round->waits.code != CAUSE_CHANGING || names_have(&round->state.names, name_is_done) ||
-		    tries == SESSION_TRIES)
+		    (round->has_lost_turn ? ++lost_turns == SESSION_TURNS_MAX : ++tries == SESSION_TRIES))
 			return;
 		poll(NULL, 0, SESSION_AGAIN_MS);
 	}

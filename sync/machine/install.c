@@ -14,6 +14,7 @@
 #include "base/path.h"
 #include "base/proto.h"
 #include "client/local/writer_file.h"
+#include "sync/machine/installations.h"
 #include "sync/machine/renames.h"
 #include "sync/machine/spare.h"
 #include "sync/policy/earlier.h"
@@ -559,6 +560,7 @@ void install_finish(struct install *install)
 {
 	AUTO_ARENA struct arena arena = {0};
 	AUTO_FD int slots = open(install_slots(install, &arena), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	installations_note();
 	for (enum turn turn = 0; turn < TURNS && slots >= 0; turn++) {
 		for (size_t at = 0; at < install->names->count; at++) {
 			struct name *name = names_in_turn(install->names, turn, at);
@@ -567,6 +569,7 @@ void install_finish(struct install *install)
 				install_one(install, name, slots);
 		}
 	}
+	installations_note();
 	install_sync_directories(install);
 	for (size_t at = install->names->count; at-- > 0;) { /* place_keep() needs the steps of the directories */
 		struct name *name = install->names->all[at];

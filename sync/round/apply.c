@@ -5,15 +5,18 @@
 
 #include "base/bug.h"
 #include "sync/policy/outcome.h"
+#include "sync/round/turns.h"
 
-static enum err apply_prepare(struct round *round, struct problem *problem)
+static enum err apply_prepare(struct round *round, struct turns *turns, struct problem *problem)
 {
+	TRY(turns_begin(round, turns, problem));
 	TRY(round->source.kind->stage(&round->source, problem));
 	if (!HAS_BUG(SYNC_CHANGES_UNCHECKED))
 		TRY(commands_check(round, STEP_APPLY, problem));
 	if (names_have(&round->state.names, name_is_partial))
 		TRY(round->source.kind->stage(&round->source, problem));
 	TRY(commands_confirm_options(round, problem));
+	TRY(turns_take(round, turns, problem));
 	return tests_admit(round, STEP_APPLY, problem);
 }
 
@@ -42,7 +45,8 @@ enum err apply_steps(struct round *round, struct problem *ret_problem)
 	const struct names *names = &round->state.names;
 	if (!names_have(names, name_is_to_apply))
 		return ERR_OK;
-	enum err err = apply_prepare(round, ret_problem);
+	[[gnu::cleanup(turns_end)]] struct turns turns = {.lock = -1};
+	enum err err = apply_prepare(round, &turns, ret_problem);
 	if (err != ERR_OK)
 		outcome_stop_all(names, STEP_APPLY, NO_CAUSE);
 	if (round->source.kind->unstage != NULL)

@@ -10,6 +10,7 @@
 #include "client/reload/checks.h"
 #include "client/reload/reload.h"
 #include "sync/policy/trial.h"
+#include "sync/round/turns.h"
 #include "sync/source/files.h"
 
 enum { COMMANDS_POLL_MS = 250 };
@@ -67,7 +68,7 @@ static struct shell_result commands_run_checks(struct round *round, const struct
 {
 	uint64_t began_ms = commands_begin(round, checks_count(round->synced));
 	struct reload_run run = commands_begin_run(round);
-	struct shell_result result = checks_run(round->synced, preview, &round->arena);
+	struct shell_result result = turns_run_checks(round, preview);
 	run.ended_ns = clock_wall_ns();
 	commands_end(round, began_ms, &result);
 	if (preview != NULL || checks_count(round->synced) == 0 || source_unrest_ms(&round->source) == 0)

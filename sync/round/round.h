@@ -49,6 +49,7 @@ struct round {
 	bool is_asked;                 /* the round answers a new question of the node */
 	bool had_failed_reload;        /* according to the previous round's report */
 	bool others_are_pending;       /* when it began, another path had not finished with a change of the cluster */
+	unsigned lost_turns;           /* by the previous rounds, in a row: see sync/round/turns.h */
 	const struct changes *changes; /* these two as in struct scope */
 	int64_t revision;
 	const struct probe_result *probed;            /* NULL: no test has finished */
@@ -72,6 +73,7 @@ struct round {
 	bool uses_reserve;                 /* it has released the path's reserve of disk space */
 	bool has_writing_check;            /* files have changed during a check of this round */
 	bool is_over_quota;                /* the quota has refused a change of this round */
+	bool has_lost_turn;                /* changes wait, because another entry was installing */
 	struct arena arena;
 };
 

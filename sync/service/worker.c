@@ -52,6 +52,7 @@ struct worker {
 	struct changes changes; /* of both sides, that no complete round has seen */
 	enum round_kind kind;
 	bool has_templates;
+	unsigned lost_turns;     /* as in struct round */
 	unsigned echoes;         /* see worker_damp_echoes() */
 	uint32_t facts_checksum; /* from before they were last rendered */
 	size_t deletions;        /* in the cluster, that are not applied yet */
@@ -308,6 +309,10 @@ static void worker_plan(struct worker *worker, const struct round *round)
 		worker->deletions = names_count(&state->names, name_is_deleted_in_cluster);
 	if (names_have(&state->names, name_is_done))
 		worker->retry_ms = 0;
+	if (round->has_lost_turn)
+		worker->lost_turns++;
+	else if (state->verification.phase != VERIFY_BASELINE) /* the change is checked again after that test */
+		worker->lost_turns = 0;
 	if (!worker->has_caught_up && is_listed && !names_have(&state->names, worker_is_unjudged)) {
 		worker->has_caught_up = true;
 		machine_outdate_backups(worker->synced); /* also those from before an upgrade */
@@ -385,6 +390,7 @@ static void worker_round(struct worker *worker)
 	                      .watcher = &watcher,
 	                      .was_unwatched = !worker->has_caught_up,
 	                      .others_are_pending = worker->others_are_pending,
+	                      .lost_turns = worker->lost_turns,
 	                      .changes = &worker->changes,
 	                      .revision = worker->moment.revision,
 	                      .probed = worker->probe.has_result ? &worker->probe.result : NULL,

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "client/reload/run.h"
 #include "sync/machine/install.h"
+#include "sync/machine/installations.h"
 #include "sync/policy/outcome.h"
 
 static bool write_is_current(const struct accounts_table *table)
@@ -101,6 +102,7 @@ static enum err write_install(struct source *source, struct problem *problem)
 	TRY(accounts_lock(F_WRLCK, &lock, problem));
 	bool keeps_old = source->has_choice || names_have(names, write_keeps_old);
 	enum err err = write_locked(source, keeps_old ? &source->kept : NULL, problem);
+	installations_note();
 	close(lock);
 	if (err != ERR_BUSY)
 		write_flush_nscd(accounts->arena);

@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/round/turns.h"
+
+#include <sys/file.h>
+
+#include "base/bug.h"
+#include "client/reload/checks.h"
+#include "sync/machine/installations.h"
+#include "sync/policy/outcome.h"
+#include "sync/policy/tree.h"
+
+/* After so many lost turns in a row, an entry takes the turn before its check. */
+constexpr unsigned TURNS_LOSSES_MAX = 2;
+constexpr unsigned TURNS_REPEATS_MAX = 2;
+
+static bool turns_is_revocation(const struct name *name)
+{
+	return name_is_copied(name) && (name->decision.is_revocation || name->decision.removal != REMOVAL_NONE);
+}
+
+static bool turns_is_incoming_revocation(const struct name *name)
+{
+	return name_is_to_apply(name) && turns_is_revocation(name);
+}
+
+static bool turns_is_urgent(const struct round *round)
+{
+	return round->source.kind->is_one_table || names_have(&round->state.names, turns_is_incoming_revocation);
+}
+
+static enum err turns_lose(struct round *round, struct problem *problem)
+{
+	round->has_lost_turn = true;
+	return problem_of(ERR_BUSY, problem, "another path is being installed, so this one waits for its turn");
+}
+
+enum err turns_begin(struct round *round, struct turns *turns, struct problem *ret_problem)
+{
+	bool insists = round->lost_turns >= TURNS_LOSSES_MAX && !turns_is_urgent(round);
+	if (insists && !installations_lock(&turns->lock, LOCK_EX))
+		return turns_lose(round, ret_problem);
+	turns->count = installations_count();
+	return ERR_OK;
+}
+
+/* The access files stay together, because a deleted sudoers file may be half of a rename. The rest of the change has
+ * not been checked without them, but the checks run again before the reload. */
+static void turns_keep_access(struct round *round)
+{
+	FOR_EACH_NAME(name, &round->state.names)
+		if (name_is_to_apply(name) && !name_controls_access(name) && !name->decision.leads_to_access &&
+		    !turns_is_revocation(name))
+			outcome_stop(name, NO_CAUSE);
+	tree_fit(&round->state.names);
+	round->files = FILES_UNCHECKED;
+	round->has_lost_turn = true;
+}
+
+/* Entries without a check cannot invalidate anything of each other's, so they share the turn. */
+enum err turns_take(struct round *round, struct turns *turns, struct problem *ret_problem)
+{
+	bool has_checks = checks_count(round->synced) != 0;
+	if (!names_have(&round->state.names, name_is_to_apply) || round->source.kind->is_one_table ||
+	    HAS_BUG(SYNC_TURNS_IGNORED))
+		return ERR_OK;
+	if (installations_lock(&turns->lock, has_checks ? LOCK_EX : LOCK_SH) &&
+	    (!has_checks || installations_count() == turns->count))
+		return ERR_OK;
+	if (!turns_is_urgent(round) || HAS_BUG(SYNC_REVOCATION_DELAYED))
+		return turns_lose(round, ret_problem);
+	turns_keep_access(round);
+	return ERR_OK;
+}
+
+void turns_end(struct turns *turns)
+{
+	installations_unlock(&turns->lock);
+}
+
+struct shell_result turns_run_checks(struct round *round, const struct preview *preview)
+{
+	bool may_repeat = preview == NULL && !names_have(&round->state.names, turns_is_revocation);
+	for (unsigned repeats = 0;; repeats++) {
+		uint64_t count = installations_count();
+		const struct shell_result result = checks_run(round->synced, preview, &round->arena);
+		if (!may_repeat || result.timed_out || repeats == TURNS_REPEATS_MAX || installations_count() == count)
+			return result;
+	}
+}
