@@ -5,11 +5,13 @@ libclient_a_SOURCES = \
 	client/local/known.c client/local/known.h \
 	client/local/mounts.c client/local/mounts.h \
 	client/local/namespace.c client/local/namespace.h \
+	client/local/parts.c client/local/parts.h \
 	client/local/preview.c client/local/preview.h \
 	client/local/secrets.c client/local/secrets.h \
 	client/local/sudoers.c client/local/sudoers.h \
 	client/local/suspect.c client/local/suspect.h \
 	client/local/synced.c client/local/synced.h \
+	client/local/synced_export.c \
 	client/local/template.c client/local/template.h \
 	client/local/template_facts.c client/local/template_facts.h \
 	client/local/template_merge.c \

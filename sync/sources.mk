@@ -53,6 +53,7 @@ libsync_a_SOURCES = \
 	sync/round/accept.c sync/round/accept.h \
 	sync/round/apply.c \
 	sync/round/commands.c \
+	sync/round/joining.c sync/round/joining.h \
 	sync/round/journal.c sync/round/journal.h \
 	sync/round/listing.c \
 	sync/round/phases.h \

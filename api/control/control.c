@@ -77,9 +77,30 @@ enum err control_err_of_name(const char *name)
 	return ERR_PROTOCOL;
 }
 
+size_t control_count_paths(const Etcfs__Control__Followed *followed)
+{
+	return followed->n_parts != 0 ? followed->n_parts : 1;
+}
+
+Etcfs__Control__Followed control_followed_path(const Etcfs__Control__Followed *followed, size_t at)
+{
+	Etcfs__Control__Followed path = *followed;
+	if (followed->n_parts == 0)
+		return path;
+	path.path = followed->parts[at]->path;
+	path.key = followed->parts[at]->key;
+	path.except = followed->parts[at]->except;
+	path.n_except = followed->parts[at]->n_except;
+	path.n_parts = 0;
+	return path;
+}
+
 bool control_follows(const Etcfs__Control__Followed *followed, struct bytes path, struct bytes *ret_scope)
 {
-	for (size_t at = 0; at <= followed->n_linked; at++) {
+	bool has_part = followed->n_parts == 0;
+	for (size_t at = 0; at < followed->n_parts; at++)
+		has_part |= scope_overlaps(proto_bytes(followed->parts[at]->key), path);
+	for (size_t at = 0; has_part && at <= followed->n_linked; at++) {
 		struct bytes key = proto_bytes(at == 0 ? followed->key : followed->linked[at - 1]);
 		if (scope_overlaps(key, path)) {
 			*ret_scope = scope_trim(scope_holds(path, key) ? key : path);

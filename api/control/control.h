@@ -128,6 +128,10 @@ void rollouts_heard(void *rollouts, const struct replica_inquiry *inquiry);
 
 /* Whether it follows keys at or below the path. *ret_scope is the top of those. */
 bool control_follows(const Etcfs__Control__Followed *followed, struct bytes path, struct bytes *ret_scope);
+/* The number of its parts, or 1 if it has none. */
+size_t control_count_paths(const Etcfs__Control__Followed *followed);
+/* The same report, as if it were about only one of those paths. */
+Etcfs__Control__Followed control_followed_path(const Etcfs__Control__Followed *followed, size_t at);
 
 enum control_layout { CONTROL_INDENTED, CONTROL_ONE_LINE };
 /* Prints the message as proto_json_write_plain() writes it, with all control characters escaped. */

@@ -17,6 +17,7 @@
 #include "cli/restore/sources.h"
 #include "cli/sync/session.h"
 #include "cli/sync/show.h"
+#include "client/local/parts.h"
 #include "client/terminal/terminal.h"
 #include "sync/round/journal.h"
 #include "sync/round/undo.h"
@@ -58,8 +59,9 @@ static const char *restore_part_of(const struct invocation *invocation, const ch
 {
 	if (synced->mistake != NULL)
 		return NULL;
+	const char *below = synced_rest(synced->key, key);
 	if (synced_rest(key, synced->key) == NULL)
-		return synced_rest(synced->key, key);
+		return below != NULL && parts_have(synced, below) ? below : NULL;
 	return invocation->account != NULL ? arena_format(arena, "/%s", invocation->account) : "";
 }
 
@@ -91,7 +93,8 @@ static const char *restore_select(const struct session *session, struct selectio
 		return "--from, --check and --message need a quorum";
 	for (const struct synced *synced = session->list.all; synced < session->list.all + session->list.count;
 	     synced++) {
-		if (synced->mistake != NULL || synced_rest(synced->key, key) == NULL)
+		if (synced->mistake != NULL || synced_rest(synced->key, key) == NULL ||
+		    !parts_have(synced, synced_rest(synced->key, key)))
 			continue;
 		*ret_selection = (struct selection){synced, synced_rest(synced->key, key)};
 		if (synced_is_users(synced))
@@ -211,7 +214,7 @@ static enum cli_exit restore_undo(struct session *session, const struct synced *
 		printf("restored on this machine; sync publishes this like any other local edit\n");
 	if (invocation->dry_run)
 		return EXIT_OK;
-	show_add(session);
+	show_add(session, "");
 	enum cli_exit shown = invocation->json ? EXIT_OK : show_summary(session);
 	(void)shown; /* holds of other files are no failure of this command */
 	return state_awaits_reload(state) && round_trouble(&session->round).code != CAUSE_NONE

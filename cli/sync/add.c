@@ -7,10 +7,12 @@
 #include "cli/sync/default_check.h"
 #include "cli/sync/diff.h"
 #include "cli/sync/entry.h"
+#include "cli/sync/join.h"
 #include "cli/sync/show.h"
 #include "cli/sync/unit.h"
 #include "cli/sync/warnings.h"
 #include "client/local/except.h"
+#include "client/local/parts.h"
 #include "client/local/suspect.h"
 #include "client/node/setup_node.h"
 #include "client/terminal/question.h"
@@ -83,10 +85,10 @@ static enum cli_exit add_amend(const struct invocation *invocation, struct synce
 static enum cli_exit add_read_entry(const char *path, struct synced *ret_synced, struct arena *arena)
 {
 	*ret_synced = (struct synced){.path = path};
-	const struct synced old = synced_read_one(synced_file_name(ret_synced, arena), arena);
+	const struct synced old = parts_read_path(path, arena);
 	if (old.mistake != NULL && entry_is_listed(&old, arena))
 		return command_fail(EXIT_FAILED, "%s: %s", old.path, old.mistake);
-	if (old.mistake == NULL && strcmp(old.path, path) == 0)
+	if (old.mistake == NULL && parts_include(&old, path))
 		*ret_synced = old;
 	return EXIT_OK;
 }
@@ -147,14 +149,14 @@ static bool add_needs_choice(const struct round *look)
 }
 
 /* Refuses a pattern if a file is about to be published that its probable meaning would have excluded. */
-static enum cli_exit add_check_meaning(const struct round *look, const char *pattern, const char *meant)
+static enum cli_exit add_check_meaning(const struct round *look, const char *top, const char *pattern,
+                                       const char *meant)
 {
-	const char *top = look->synced->path;
 	FOR_EACH_NAME(name, &look->state.names) {
 		AUTO_ARENA struct arena arena = {0};
-		const char *path = name_path(name, top, &arena);
+		const char *path = name_path(name, look->synced->path, &arena);
 		if ((name->decision.step == STEP_PUBLISH || guard_find_except_list(look->synced, name) != NULL) &&
-		    name->parent != NULL &&
+		    name->parent != NULL && synced_rest(top, path) != NULL &&
 		    except_matches(except_normalize(meant, top, &arena), path, path + strlen(top)))
 			return command_fail(EXIT_USAGE,
 			                    "--except '%s' does not exclude %s, so nothing was changed; did you mean "
@@ -169,23 +171,25 @@ static enum cli_exit add_check_meaning(const struct round *look, const char *pat
 }
 
 /* People write a comma-separated list, or begin with the name of the synced directory, as rsync can require. */
-static enum cli_exit add_check_pattern(const struct round *look, const char *pattern, struct arena *arena)
+static enum cli_exit add_check_pattern(const struct round *look, const char *top, const char *pattern,
+                                       struct arena *arena)
 {
-	const char *top = look->synced->path, *name = strrchr(top, '/') + 1;
+	const char *name = strrchr(top, '/') + 1;
 	const char *rest = synced_rest(name, pattern + (pattern[0] == '/'));
 	const struct setting_list parts = setting_list(pattern, arena);
 	enum cli_exit status = EXIT_OK;
 	if (synced_rest(".", pattern) != NULL)
 		return EXIT_OK;
 	if (rest != NULL && rest[0] != '\0' && access(arena_format(arena, "%s/%s", top, name), F_OK) != 0)
-		status = add_check_meaning(look, pattern, rest);
+		status = add_check_meaning(look, top, pattern, rest);
 	for (size_t at = 0; parts.count > 1 && at < parts.count && status == EXIT_OK; at++)
 		if (strcmp(parts.words[at], "*") != 0) /* "*,v" is for the files of RCS */
-			status = add_check_meaning(look, pattern, parts.words[at]);
+			status = add_check_meaning(look, top, pattern, parts.words[at]);
 	return status;
 }
 
-static enum cli_exit add_look(struct session *session, const struct synced *synced)
+/* `path` is the one of the entry that is being added. */
+static enum cli_exit add_look(struct session *session, const struct synced *synced, const char *path)
 {
 	const struct round *look = &session->round;
 	enum cli_exit status = session_look(session, synced, "", NULL);
@@ -207,7 +211,7 @@ static enum cli_exit add_look(struct session *session, const struct synced *sync
 		                    synced->path, synced->key);
 	const struct setting_list patterns = entry_values(session->invocation->except, session->arena);
 	for (size_t at = 0; at < patterns.count && status == EXIT_OK; at++)
-		status = add_check_pattern(look, patterns.words[at], session->arena);
+		status = add_check_pattern(look, path, patterns.words[at], session->arena);
 	return status;
 }
 
@@ -227,7 +231,7 @@ static enum cli_exit add_refuse_unanswered(struct session *session)
 	return command_fail(EXIT_FAILED,
 	                    "nothing was changed, because %s differs from the cluster's version; pass --yes to replace "
 	                    "it, or run the command on a terminal to keep both versions for now",
-	                    session->round.synced->path);
+	                    parts_describe(session->round.synced, session->arena));
 }
 
 /* Sets *ret_choice if the user wants the cluster's files to replace the local ones that the last dry run has held. */
@@ -237,7 +241,7 @@ static enum cli_exit add_ask(struct session *session, const struct choice **ret_
 		return EXIT_OK;
 	const char *question =
 	    arena_format(session->arena, "Replace %s with the cluster's version? The old files will be saved.",
-	                 session->round.synced->path);
+	                 parts_describe(session->round.synced, session->arena));
 	enum cli_exit status = add_show_differences(session);
 	if (status != EXIT_OK || !session_confirms(session, question))
 		return status;
@@ -260,26 +264,34 @@ static void add_show_plan(const struct round *look, struct arena *arena)
 	}
 }
 
-/* Shows what add would do if every question were answered with yes. */
-static enum cli_exit add_rehearse(struct session *session, struct synced synced)
+/* Sets *ret_entry to the entry that the path would have, for dry runs. It is in the session's arena. */
+static enum cli_exit add_pretend(struct session *session, const struct synced *path, struct synced **ret_entry)
 {
-	enum cli_exit status = entry_check(session, &synced);
-	if (status != EXIT_OK)
-		return status;
-	add_inherit(&synced, session->arena);
-	session->has_changed |= !synced_is_current(&synced);
-	entry_pretend(session, &synced);
-	if (!entry_is_listed(&synced, session->arena))
-		synced.file = ADD_WITHOUT_STATE;
-	status = add_look(session, &synced);
+	struct synced *entry = *ret_entry = arena_take(session->arena, sizeof *entry);
+	TRY_EXIT(entry_check(session, path));
+	TRY_EXIT(join_find_entry(path, session->arena, entry));
+	add_inherit(entry, session->arena);
+	session->has_changed |= session->invocation->dry_run && !synced_is_current(entry);
+	entry_pretend(session, entry);
+	if (!entry_is_listed(entry, session->arena))
+		entry->file = ADD_WITHOUT_STATE;
+	return EXIT_OK;
+}
+
+/* Shows what add would do if every question were answered with yes. */
+static enum cli_exit add_rehearse(struct session *session, const struct synced *path)
+{
+	struct synced *entry;
+	TRY_EXIT(add_pretend(session, path, &entry));
+	enum cli_exit status = add_look(session, entry, path->path);
 	if (status == EXIT_OK && add_needs_choice(&session->round)) {
 		status = add_show_differences(session);
 		if (status == EXIT_OK)
-			status = session_look(session, &synced, "", &add_pull);
+			status = session_look(session, entry, "", &add_pull);
 	}
 	session->has_changed |= names_have(&session->round.state.names, name_is_copied);
 	if (status == EXIT_OK && session->invocation->json)
-		show_add(session);
+		show_replace(session, "");
 	else if (status == EXIT_OK)
 		add_show_plan(&session->round, session->arena);
 	return status;
@@ -287,9 +299,9 @@ static enum cli_exit add_rehearse(struct session *session, struct synced synced)
 
 /* ---- adding ---- */
 
-static bool add_is_complete(const Etcfs__Control__SyncSummary *summary)
+static bool add_is_complete(const struct round *round)
 {
-	return summary->n_paths != 0 && summary->paths[summary->n_paths - 1]->n_files == 0;
+	return !names_have(&round->state.names, name_is_pending);
 }
 
 /* The first round runs before the entry is written, so that the service does not run it. Another machine may have
@@ -298,27 +310,27 @@ static enum cli_exit add_first(struct session *session, struct synced *synced, c
 {
 	bool has_asked = add_needs_choice(&session->round);
 	enum cli_exit status = session_change(session, synced, choice);
-	if (status == EXIT_OK && !has_asked && !add_is_complete(&session->summary)) {
+	if (status == EXIT_OK && !has_asked && !add_is_complete(&session->round)) {
 		status = session_look(session, synced, "", NULL);
 		if (status == EXIT_OK)
 			status = add_ask(session, &choice);
-		if (choice != NULL) {
-			session->summary.n_paths--;
+		if (choice != NULL)
 			status = session_change(session, synced, choice);
-		}
 	}
 	return status == EXIT_OK ? entry_write(session, synced) : status;
 }
 
-static enum cli_exit add_one(struct session *session, struct synced *synced)
+static enum cli_exit add_one(struct session *session, struct added *added)
 {
 	const struct choice *choice = NULL;
-	AUTO_ENTRY_LOCK int lock = entry_lock(synced, session->arena);
-	if (lock < 0 || session_read_list(session) != EXIT_OK || entry_check(session, synced) != EXIT_OK ||
+	struct synced *synced = arena_take(session->arena, sizeof *synced);
+	AUTO_ENTRY_LOCK int lock = entry_lock(added->path, session->arena);
+	if (lock < 0 || session_read_list(session) != EXIT_OK || entry_check(session, added->path) != EXIT_OK ||
+	    join_find_entry(added->path, session->arena, synced) != EXIT_OK ||
 	    entry_forget_stale(synced, session->arena) != EXIT_OK)
 		return EXIT_FAILED;
 	bool was_imported = add_inherit(synced, session->arena);
-	enum cli_exit status = add_look(session, synced);
+	enum cli_exit status = add_look(session, synced, added->path->path);
 	if (status == EXIT_OK && synced_is_users(synced) && !session->invocation->yes)
 		show_steps(&session->round);
 	if (status == EXIT_OK && !session->is_confirmed)
@@ -329,6 +341,10 @@ static enum cli_exit add_one(struct session *session, struct synced *synced)
 		status = add_ask(session, &choice);
 	if (status != EXIT_OK)
 		return status;
+	added->is_replaced = choice != NULL;
+	if (synced->part_count > 1 && !synced_is_current(synced))
+		command_note("%s are joined, so they share all options but --except",
+		             parts_describe(synced, session->arena));
 	entry_pretend(session, synced);
 	/* An imported entry is replaced first, because the service must not see it with the state of another key. */
 	if (round_is_first(&session->round) && !was_imported)
@@ -339,14 +355,11 @@ static enum cli_exit add_one(struct session *session, struct synced *synced)
 
 /* If one of several paths is refused, the others must not be added either. So this finds the refusals, and asks the
  * questions that can end in one, before anything changes. */
-static enum cli_exit add_foresee(struct session *session, struct synced synced)
+static enum cli_exit add_foresee(struct session *session, const struct synced *path)
 {
-	TRY_EXIT(entry_check(session, &synced));
-	add_inherit(&synced, session->arena);
-	entry_pretend(session, &synced);
-	if (!entry_is_listed(&synced, session->arena))
-		synced.file = ADD_WITHOUT_STATE;
-	TRY_EXIT(add_look(session, &synced));
+	struct synced *entry;
+	TRY_EXIT(add_pretend(session, path, &entry));
+	TRY_EXIT(add_look(session, entry, path->path));
 	TRY_EXIT(session_confirm_private(session));
 	return add_refuse_unanswered(session);
 }
@@ -392,6 +405,7 @@ static enum cli_exit command_sync_add(const struct invocation *invocation, struc
 {
 	AUTO_SESSION struct session session = {.invocation = invocation, .arena = arena, .is_adding = true};
 	struct synced *all = arena_zero(arena, invocation->argument_count + 1, sizeof *all);
+	struct added *added = arena_zero(arena, invocation->argument_count + 1, sizeof *added);
 	size_t count = invocation->users ? 1 : invocation->argument_count;
 	enum cli_exit status = add_check_usage(invocation);
 	for (size_t at = 0; at < count && status == EXIT_OK; at++)
@@ -402,17 +416,20 @@ static enum cli_exit command_sync_add(const struct invocation *invocation, struc
 		status = add_check_overlaps(all, count);
 	bool foresees = count > 1 && !invocation->dry_run;
 	for (size_t at = 0; at < count && foresees && status == EXIT_OK; at++)
-		status = add_foresee(&session, all[at]);
+		status = add_foresee(&session, &all[at]);
 	session.is_confirmed = foresees;
 	for (size_t at = 0; at < count && status == EXIT_OK; at++) {
-		status = invocation->dry_run ? add_rehearse(&session, all[at]) : add_one(&session, &all[at]);
-		if (status == EXIT_OK && !invocation->dry_run && add_is_complete(&session.summary)) {
+		added[at] = (struct added){&all[at], .is_new = parts_read_path(all[at].path, arena).mistake != NULL};
+		status = invocation->dry_run ? add_rehearse(&session, &all[at]) : add_one(&session, &added[at]);
+		if (status == EXIT_OK && !invocation->dry_run && add_is_complete(&session.round)) {
 			warnings_run_checks(&all[at], arena);
 			default_check_try(&all[at], arena);
 		}
 		if (status == EXIT_OK)
 			warnings_print(&all[at], arena);
 	}
+	if (status == EXIT_OK)
+		status = join_added(&session, added, count);
 	if (status == EXIT_OK && invocation->dry_run && !invocation->json)
 		printf("dry run: nothing was changed, and the changes were not checked\n");
 	enum cli_exit finished = session.summary.n_paths != 0 ? add_finish(&session) : EXIT_OK;
@@ -439,6 +456,10 @@ const struct command cmd_sync_add = {
             "\n"
             "Repeating add changes only the options that you name, and adds to the exceptions. An empty value\n"
             "drops an option, as in --reload '' or --except ''. For a switch, write --receive-only=false.\n"
+            "\n"
+            "Paths in one directory below /etc that share a check or a reload are joined: they are checked,\n"
+            "installed, tested and reverted together, and share all options but --except. To join paths that\n"
+            "are already synced, name them in one command.\n"
             "\n"
             "--check runs before a change is published, and on each machine before it is applied; sudoers\n"
             "and sshd_config are always checked. The directories of some common services, such as /etc/nginx,\n"

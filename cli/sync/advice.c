@@ -5,6 +5,7 @@
 
 #include "api/control/scope.h"
 #include "base/proto.h"
+#include "client/local/parts.h"
 #include "client/terminal/table.h"
 
 enum { ADVICE_TRIES_MAX = 100 /* Each try looks at all held files, of which there can be 100,000. */ };
@@ -20,10 +21,8 @@ static struct advisee advisee_of(const struct session *session, const Etcfs__Con
                                  struct arena *arena)
 {
 	bool receives = session->cluster.facts.is_read_only || session->cluster.facts.is_observer;
-	for (const struct synced *synced = session->list.all; synced < session->list.all + session->list.count;
-	     synced++)
-		receives |=
-		    synced->is_receive_only && bytes_equal(bytes_of_string(synced->path), proto_bytes(path->path));
+	const struct synced *entry = parts_find_entry(&session->list, arena_dup_string(arena, proto_bytes(path->path)));
+	receives |= entry != NULL && entry->is_receive_only;
 	return (struct advisee){.path = path,
 	                        .role = receives ? CAUSE_ROLE_RECEIVES : CAUSE_ROLE_PUBLISHES,
 	                        .is_users = bytes_equal(proto_bytes(path->path), BYTES_LITERAL(SYNCED_USERS)),

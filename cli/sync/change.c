@@ -8,6 +8,7 @@
 #include "cli/common/message.h"
 #include "cli/sync/entry.h"
 #include "cli/sync/show.h"
+#include "client/local/parts.h"
 #include "client/terminal/question.h"
 #include "sync/service/serve.h"
 #include "sync/state/lost.h"
@@ -31,6 +32,12 @@ static enum cli_exit change_select(struct session *session)
 	return status == EXIT_OK ? session_select(session) : status;
 }
 
+/* The synced path that contains the selection, which must not be a whole entry. */
+static const char *change_path_of(const struct selection *selection)
+{
+	return parts_path(selection->synced, parts_find(selection->synced, selection->below)).path;
+}
+
 /* ---- pause, resume ---- */
 
 static enum cli_exit pause_check(const struct selection *selection)
@@ -38,9 +45,10 @@ static enum cli_exit pause_check(const struct selection *selection)
 	const struct synced *synced = selection->synced;
 	if (synced->mistake != NULL)
 		return command_fail(EXIT_FAILED, "%s: %s", synced->path, synced->mistake);
-	if (selection->below[0] != '\0')
-		return command_fail(
-		    EXIT_FAILED, "cannot pause or resume only part of a synced path; specify %s instead", synced->path);
+	if (!parts_is_top(synced, selection->below))
+		return command_fail(EXIT_FAILED,
+		                    "cannot pause or resume only part of a synced path; specify %s instead",
+		                    change_path_of(selection));
 	return EXIT_OK;
 }
 
@@ -49,12 +57,13 @@ static enum cli_exit pause_write(const struct session *session, const struct syn
 	struct problem problem;
 	if (!synced_is_current(synced) && synced_write(synced, &problem) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
-	if (session->invocation->json)
-		return EXIT_OK;
-	if (synced->is_paused)
-		printf("paused   %s, until you run: etcfs sync resume %s\n", synced->path, synced->path);
-	else
-		printf("resumed  %s\n", synced->path);
+	for (size_t at = 0; at < parts_count(synced) && !session->invocation->json; at++) {
+		const char *path = parts_path(synced, at).path;
+		if (synced->is_paused)
+			printf("paused   %s, until you run: etcfs sync resume %s\n", path, path);
+		else
+			printf("resumed  %s\n", path);
+	}
 	return EXIT_OK;
 }
 
@@ -100,6 +109,7 @@ const struct command cmd_sync_pause = {
     .help = "Stops publishing local edits and applying the cluster's changes until you run etcfs sync\n"
             "resume. Revocations still get through: locked accounts, and deleted accounts, sudoers files and\n"
             "authorized keys. A pause survives a reboot and shows in etcfs health. Works without etcfsd.\n"
+            "Joined paths are paused and resumed together.\n"
             "\n"
             "Example\n"
             "  etcfs sync pause /etc/nginx\n",
@@ -129,17 +139,37 @@ const struct command cmd_sync_resume = {
 
 enum { CHANGE_FORGET_MS = 5000 /* for the answer, which needs no other node */ };
 
-static enum cli_exit remove_one(const struct selection *selection, struct arena *arena)
+/* A join that was interrupted may have left the part's old entry, which would count again. */
+static void remove_leftover(const struct synced *part, struct arena *arena)
 {
-	const struct synced *synced = selection->synced;
+	lost_forget(part);
+	unlink(arena_format(arena, SYNCED_DIRECTORY "/%s", part->file));
+}
+
+/* The entry keeps its key, and so its rollout plan, even if only one part is left. Its next round forgets the names of
+ * this part. *ret_is_last: nothing was changed, because the whole entry has to go. */
+static enum cli_exit remove_part(const char *path, struct arena *arena, bool *ret_is_last)
+{
+	struct problem problem;
+	AUTO_ENTRY_LOCK int lock = entry_lock_list();
+	struct synced entry = parts_read_entry(path, arena);
+	*ret_is_last = entry.part_count == 1;
+	if (entry.part_count <= 1)
+		return EXIT_OK;
+	size_t at = parts_find(&entry, synced_rest(entry.path, path));
+	remove_leftover(&entry.parts[at], arena);
+	if (parts_remove(&entry, at, arena, &problem) != ERR_OK || synced_write(&entry, &problem) != ERR_OK)
+		return command_fail(EXIT_FAILED, "%s", problem.text);
+	return EXIT_OK;
+}
+
+static enum cli_exit remove_entry(const struct synced *synced, struct arena *arena)
+{
 	const char *file = arena_format(arena, SYNCED_DIRECTORY "/%s", synced->file);
 	struct problem problem;
-	if (selection->below[0] != '\0')
-		return command_fail(EXIT_FAILED,
-		                    "cannot stop syncing only part of %s; to exclude that part, run 'etcfs sync add "
-		                    "%s' again with --except",
-		                    synced->path, synced->path);
 	int lock = entry_lock_list(); /* if that fails, as on a full disk, remove the path anyway */
+	for (size_t at = 0; at < synced->part_count; at++)
+		remove_leftover(&synced->parts[at], arena);
 	lost_forget(synced);
 	int error = unlink(file) == 0 ? 0 : errno;
 	if (error == ENOENT)
@@ -149,6 +179,26 @@ static enum cli_exit remove_one(const struct selection *selection, struct arena 
 		return command_fail(EXIT_FAILED, "%s: %s", file, strerror(error));
 	return round_forget(synced, ROUND_SKIPS, &problem) == ERR_OK ? EXIT_OK
 	                                                             : command_fail(EXIT_FAILED, "%s", problem.text);
+}
+
+static enum cli_exit remove_one(const struct session *session, const struct selection *selection)
+{
+	const struct synced *entry = selection->synced;
+	bool is_whole = selection->below[0] == '\0', is_last = is_whole;
+	if (!parts_is_top(entry, selection->below))
+		return command_fail(EXIT_FAILED,
+		                    "cannot stop syncing only part of %s; to exclude that part, run 'etcfs sync add "
+		                    "%s' again with --except",
+		                    change_path_of(selection), change_path_of(selection));
+	if (!is_whole)
+		TRY_EXIT(remove_part(change_path_of(selection), session->arena, &is_last));
+	if (is_last)
+		TRY_EXIT(remove_entry(entry, session->arena));
+	for (size_t at = 0; at < parts_count(entry) && !session->invocation->json; at++)
+		if (is_whole || at == parts_find(entry, selection->below))
+			printf("%s is not synced any more; its files stay, here and in the cluster\n",
+			       parts_path(entry, at).path);
+	return EXIT_OK;
 }
 
 /* A rebuilt machine has no list entry for a path that it used to sync, but its node still expects it. */
@@ -203,11 +253,8 @@ static enum cli_exit command_sync_remove(const struct invocation *invocation, st
 	output.changed = is_finished || rest.argument_count != invocation->argument_count;
 	enum cli_exit status = is_finished ? EXIT_OK : change_select(&session);
 	for (size_t at = 0; at < session.selected_count && status == EXIT_OK; at++) {
-		status = remove_one(&session.selected[at], arena);
+		status = remove_one(&session, &session.selected[at]);
 		output.changed |= status == EXIT_OK;
-		if (status == EXIT_OK && !invocation->json)
-			printf("%s is not synced any more; its files stay, here and in the cluster\n",
-			       session.selected[at].synced->path);
 	}
 	session_report_list(&session);
 	if (invocation->json && status != EXIT_USAGE)
@@ -319,8 +366,6 @@ static enum cli_exit choose_all(const struct invocation *invocation, struct aren
 	if (status == EXIT_OK && session.selected_count > 1 && question_has_nobody(invocation))
 		status = choose_foresee(&session, winner);
 	for (size_t at = 0; at < session.selected_count && status == EXIT_OK; at++) {
-		if (at != 0 && session.selected[at].synced == session.selected[at - 1].synced)
-			session.summary.n_paths--; /* the later state counts */
 		enum cli_exit outcome = choose_one(&session, &session.selected[at], winner);
 		session.has_missed_choice |= outcome != EXIT_OK;
 		if (!invocation->all || outcome == EXIT_NO_CONNECTION) /* one broken path does not stop --all */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "client/local/except.h"
+#include "client/local/parts.h"
 #include "client/terminal/question.h"
 #include "sync/state/lost.h"
 
@@ -105,7 +106,8 @@ enum cli_exit entry_check(const struct session *session, const struct synced *sy
 		                    "cannot sync %s: /etc is an etcfs mount, so this machine cannot keep its own sync "
 		                    "settings; move the files to /etc, and link to them",
 		                    synced->path);
-	for (const struct synced *other = session->list.all; other < session->list.all + session->list.count; other++) {
+	const struct synced_list paths = parts_expand(&session->list, session->arena);
+	for (const struct synced *other = paths.all; other < paths.all + paths.count; other++) {
 		bool overlaps = synced_contains(other, synced) || synced_contains(synced, other);
 		if (other->mistake == NULL && strcmp(other->path, synced->path) != 0 &&
 		    (overlaps || strcmp(other->file, synced->file) == 0))
@@ -117,7 +119,7 @@ enum cli_exit entry_check(const struct session *session, const struct synced *sy
 			           ? entry_confirm_options(session, other, synced)
 			           : EXIT_OK;
 	}
-	if (session->list.count >= SYNCED_MAX)
+	if (paths.count >= SYNCED_MAX)
 		return command_fail(
 		    EXIT_FAILED,
 		    "cannot sync more than %d paths on one machine; sync a common parent directory instead",
@@ -133,12 +135,12 @@ bool entry_is_listed(const struct synced *synced, struct arena *arena)
 void entry_pretend(struct session *session, const struct synced *synced)
 {
 	struct synced_list *list = &session->list;
-	size_t at = 0;
-	while (at < list->count && strcmp(list->all[at].file, synced->file) != 0)
-		at++;
-	if (at == list->count)
-		list->all = arena_more(session->arena, list->all, list->count++, sizeof *list->all);
-	list->all[at] = *synced;
+	struct synced_list kept = {.all = arena_zero(session->arena, list->count + 1, sizeof *kept.all)};
+	for (size_t at = 0; at < list->count; at++)
+		if (strcmp(list->all[at].file, synced->file) != 0 && !parts_include(synced, list->all[at].path))
+			kept.all[kept.count++] = list->all[at];
+	kept.all[kept.count++] = *synced;
+	*list = kept;
 }
 
 enum cli_exit entry_forget_stale(const struct synced *synced, struct arena *arena)
@@ -169,7 +171,7 @@ static int entry_take_lock(const char *name, const char *notice)
 
 int entry_lock_list(void)
 {
-	return entry_take_lock("list", NULL);
+	return entry_take_lock(STATE_LIST_LOCK, NULL);
 }
 
 /* Paths that could overlap have the same first name below /etc, or are both outside /etc, and share a lock. */

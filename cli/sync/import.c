@@ -9,9 +9,11 @@
 #include "base/check.h"
 #include "base/file.h"
 #include "cli/sync/entry.h"
+#include "cli/sync/join.h"
 #include "cli/sync/list.h"
 #include "cli/sync/unit.h"
 #include "cli/sync/warnings.h"
+#include "client/local/parts.h"
 #include "client/local/suspect.h"
 
 enum err import_read(const char *path, struct arena *arena, struct synced_list *ret_list, struct problem *ret_problem)
@@ -53,11 +55,13 @@ static bool import_was_synced(const struct synced *synced)
 /* A path that this machine already syncs only gets the new options. */
 static enum cli_exit import_check(struct session *session, struct synced *synced)
 {
-	const struct synced old = synced_read_one(synced->file, session->arena);
-	bool is_listed = entry_is_listed(synced, session->arena);
+	const struct synced old = parts_read_path(synced->path, session->arena),
+	                    joined = parts_read_entry(synced->path, session->arena);
+	const struct synced *entry = joined.part_count != 0 ? &joined : synced;
+	bool is_listed = entry_is_listed(entry, session->arena);
 	enum cli_exit status = entry_check(session, synced);
 	synced->is_paused = old.is_paused;
-	synced->is_imported = old.is_imported || !is_listed || !import_was_synced(synced);
+	synced->is_imported = old.is_imported || !is_listed || !import_was_synced(entry);
 	if (!is_listed)
 		entry_pretend(session, synced);
 	return status;
@@ -71,31 +75,47 @@ static enum cli_exit import_write(struct session *session, struct synced *synced
 	return entry_write(session, synced);
 }
 
-static enum cli_exit import_one(struct session *session, struct synced *synced)
+/* `before` has the paths that were listed when the command began. An entry is written with its first path. */
+static enum cli_exit import_one(struct session *session, const struct synced_list *before, struct synced entry,
+                                const char *path)
 {
 	const struct invocation *invocation = session->invocation;
-	bool is_listed = entry_is_listed(synced, session->arena), is_current = synced_is_current(synced);
+	const struct synced synced = parts_path(&entry, parts_find(&entry, synced_rest(entry.path, path)));
+	bool is_listed = false, is_current = false;
+	for (const struct synced *old = before->all; old < before->all + before->count; old++) {
+		is_listed |= strcmp(old->file, synced.file) == 0;
+		is_current |= synced_equal(old, &synced);
+	}
 	const char *verb = invocation->dry_run ? (is_listed ? "to update" : "to add") : is_listed ? "updated" : "added";
-	enum cli_exit status = invocation->dry_run ? EXIT_OK : import_write(session, synced);
+	enum cli_exit status = invocation->dry_run ? EXIT_OK : import_write(session, &entry);
 	session->has_changed |= !is_current;
-	warnings_print_suspects(synced, session->arena);
+	warnings_print_suspects(&synced, session->arena);
 	if (!is_listed)
-		warnings_print_root_keys(synced, session->arena);
+		warnings_print_root_keys(&synced, session->arena);
 	if (status == EXIT_OK && !invocation->json)
-		printf("%-9s %s\n", is_current ? "unchanged" : verb, list_line(synced, session->arena));
+		printf("%-9s %s\n", is_current ? "unchanged" : verb, list_line(&synced, session->arena));
 	return status;
 }
 
 static enum cli_exit import_all(struct session *session, struct synced_list *list)
 {
-	enum cli_exit status = session_read_list(session);
+	TRY_EXIT(session_read_list(session));
+	const struct synced_list before = parts_expand(&session->list, session->arena);
+	struct synced_list entries;
+	enum cli_exit status = EXIT_OK;
 	bool has_commands = false;
-	for (size_t at = 0; at < list->count && status == EXIT_OK; at++)
-		status = import_check(session, &list->all[at]);
+	for (size_t at = 0; at < list->count; at++)
+		TRY_EXIT(import_check(session, &list->all[at]));
+	TRY_EXIT(join_imported(session, list, &entries));
 	for (size_t at = 0; at < list->count && status == EXIT_OK; at++) {
-		status = import_one(session, &list->all[at]);
+		status =
+		    import_one(session, &before, *parts_find_entry(&entries, list->all[at].path), list->all[at].path);
 		has_commands |= list->all[at].checks.count + list->all[at].reloads.count != 0;
 	}
+	for (const struct synced *entry = entries.all; entry < entries.all + entries.count && status == EXIT_OK;
+	     entry++)
+		if (entry->part_count != 0 && parts_find_entry(&before, entry->parts[0].path) == NULL)
+			join_say_joined(session, entry);
 	if (status == EXIT_OK && has_commands && !session->invocation->json)
 		printf("The sync service runs the --check and --reload commands above as root.\n");
 	fflush(stdout);

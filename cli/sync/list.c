@@ -8,6 +8,7 @@
 #include "base/visible.h"
 #include "cli/common/command.h"
 #include "cli/sync/warnings.h"
+#include "client/local/parts.h"
 #include "sync/cluster/lists.h"
 #include "sync/state/lost.h"
 
@@ -53,14 +54,24 @@ const char *list_line(const struct synced *synced, struct arena *arena)
 	return synced->is_paused ? arena_format(arena, "%s  # paused", line) : line;
 }
 
+static const char *list_remark(const struct synced *entry, const char *path, struct arena *arena)
+{
+	const char *others = "";
+	for (size_t at = 0; at < entry->part_count; at++)
+		if (strcmp(entry->parts[at].path, path) != 0)
+			others = arena_format(arena, "%s %s", others, basename(entry->parts[at].path));
+	return others[0] != '\0' ? arena_format(arena, "  # joined with%s", others) : "";
+}
+
 static enum cli_exit command_sync_list(const struct invocation *invocation, struct arena *arena)
 {
 	Etcfs__Control__SyncSettingsList output = ETCFS__CONTROL__SYNC_SETTINGS_LIST__INIT;
 	enum cli_exit status = EXIT_OK;
-	struct synced_list list;
+	struct synced_list entries;
 	struct problem problem;
-	if (synced_read(arena, &list, &problem) != ERR_OK)
+	if (synced_read_entries(arena, &entries, &problem) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
+	const struct synced_list list = parts_expand(&entries, arena);
 	output.paths = arena_zero(arena, list.count + 1, sizeof(void *));
 	for (size_t at = 0; at < list.count; at++) {
 		const struct synced *synced = &list.all[at];
@@ -68,7 +79,8 @@ static enum cli_exit command_sync_list(const struct invocation *invocation, stru
 		if (synced->mistake != NULL)
 			status = command_fail(EXIT_FAILED, "%s: %s", synced->path, synced->mistake);
 		else if (!invocation->json)
-			puts(list_line(synced, arena));
+			printf("%s%s\n", list_line(synced, arena),
+			       list_remark(parts_find_entry(&entries, synced->path), synced->path, arena));
 		warnings_print_suspects(synced, arena);
 	}
 	if (invocation->json)
@@ -164,6 +176,7 @@ static enum cli_exit command_sync_export(const struct invocation *invocation, st
 		return export_stored(invocation, arena);
 	if (lost_read_list(arena, &list, &problem) != ERR_OK)
 		return command_fail(EXIT_FAILED, "%s", problem.text);
+	list = parts_expand(&list, arena);
 	for (size_t at = 0; at < list.count; at++)
 		if (list.all[at].mistake != NULL)
 			return command_fail(EXIT_FAILED, "cannot export %s: %s", list.all[at].path,

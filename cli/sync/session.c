@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/sync/show.h"
+#include "client/local/parts.h"
 #include "client/terminal/question.h"
 #include "client/terminal/terminal.h"
 #include "sync/round/journal.h"
@@ -61,7 +62,7 @@ enum cli_exit session_open(struct session *session)
 enum cli_exit session_read_list(struct session *session)
 {
 	struct problem problem;
-	enum err err = synced_read(session->arena, &session->list, &problem);
+	enum err err = synced_read_entries(session->arena, &session->list, &problem);
 	return err == ERR_OK ? EXIT_OK : command_fail(EXIT_FAILED, "%s", problem.text);
 }
 
@@ -105,12 +106,38 @@ static enum cli_exit session_find(const struct session *session, const char *wor
 		*selection = (struct selection){&session->list.all[at], synced_rest(session->list.all[at].path, path)};
 		if (selection->below != NULL && is_account && word != NULL)
 			selection->below = arena_format(session->arena, "/%s", word);
-		if (selection->below != NULL)
+		if (selection->below != NULL && parts_have(selection->synced, selection->below))
 			return EXIT_OK;
 	}
 	return command_fail(EXIT_NOT_FOUND,
 	                    "%s not synced on this machine; run 'etcfs sync list' to see what is synced",
 	                    is_account ? "the accounts are" : arena_format(session->arena, "%s is", path));
+}
+
+static bool session_selects(const struct session *session, const struct synced *entry, const char *below)
+{
+	for (size_t at = 0; at < session->selected_count; at++)
+		if (session->selected[at].synced == entry && strcmp(session->selected[at].below, below) == 0)
+			return true;
+	return false;
+}
+
+/* All the paths of an entry become one selection, so that a pull of them is checked as one change. */
+static void session_unite_parts(struct session *session, const struct synced *entry)
+{
+	size_t count = 0;
+	bool is_whole = false;
+	for (size_t at = 0; at < entry->part_count; at++)
+		if (!session_selects(session, entry, parts_name(entry, at)))
+			return;
+	for (size_t at = 0; at < session->selected_count; at++) {
+		const struct selection selection = session->selected[at];
+		if (selection.synced != entry || !is_whole)
+			session->selected[count++] =
+			    selection.synced != entry ? selection : (struct selection){entry, ""};
+		is_whole |= selection.synced == entry;
+	}
+	session->selected_count = count;
 }
 
 enum cli_exit session_select(struct session *session)
@@ -128,6 +155,9 @@ enum cli_exit session_select(struct session *session)
 	}
 	session->selected = all;
 	session->selected_count = count;
+	for (size_t at = 0; at < session->list.count && status == EXIT_OK; at++)
+		if (session->list.all[at].part_count != 0)
+			session_unite_parts(session, &session->list.all[at]);
 	return status;
 }
 
@@ -166,10 +196,11 @@ static bool session_knows(const struct name *name)
 
 static enum cli_exit session_check(const struct round *round)
 {
+	AUTO_ARENA struct arena arena = {0};
 	if (round_has_cluster(round))
 		return EXIT_OK;
 	return command_fail(round->waits.code == CAUSE_NO_NODE ? EXIT_NO_CONNECTION : EXIT_FAILED, "%s: %s",
-	                    round->synced->path, round->waits.text ?: round->state.trouble.text);
+	                    parts_describe(round->synced, &arena), round->waits.text ?: round->state.trouble.text);
 }
 
 enum cli_exit session_look(struct session *session, const struct synced *synced, const char *below,
@@ -177,7 +208,7 @@ enum cli_exit session_look(struct session *session, const struct synced *synced,
 {
 	session_run(session, synced, ROUND_DRY_RUN, choice);
 	enum cli_exit status = session_check(&session->round);
-	if (status != EXIT_OK || below[0] == '\0')
+	if (status != EXIT_OK || parts_is_top(synced, below))
 		return status;
 	FOR_EACH_NAME(name, &session->round.state.names)
 		if (policy_is_below(synced, name, below) && session_knows(name))
@@ -204,9 +235,10 @@ enum cli_exit session_change(struct session *session, const struct synced *synce
 	enum cli_exit status = session_check(round);
 	if (status != EXIT_OK)
 		return status;
-	show_add(session);
-	return round->waits.text != NULL ? command_fail(EXIT_FAILED, "%s: %s", synced->path, round->waits.text)
-	                                 : EXIT_OK;
+	show_replace(session, choice != NULL ? choice->below : "");
+	return round->waits.text != NULL
+	           ? command_fail(EXIT_FAILED, "%s: %s", parts_describe(synced, session->arena), round->waits.text)
+	           : EXIT_OK;
 }
 
 /* ---- questions ---- */

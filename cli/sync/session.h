@@ -5,7 +5,7 @@
 #include "cli/common/command.h"
 #include "sync/round/round.h"
 
-/* A synced path, or a part of one. */
+/* An entry, or something in one. */
 struct selection {
 	const struct synced *synced;
 	const char *below; /* as in struct choice */
@@ -14,7 +14,7 @@ struct selection {
 struct session {
 	const struct invocation *invocation;
 	struct arena *arena;
-	struct synced_list list;
+	struct synced_list list; /* the entries: client/local/parts.h */
 	struct selection *selected;
 	size_t selected_count;
 	struct problem absence; /* why the node could not be asked */

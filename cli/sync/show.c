@@ -7,6 +7,7 @@
 #include "base/visible.h"
 #include "cli/sync/advice.h"
 #include "cli/sync/warnings.h"
+#include "client/local/parts.h"
 #include "client/terminal/table.h"
 #include "sync/service/serve.h"
 
@@ -48,29 +49,36 @@ static Etcfs__Control__SyncFile *show_file(const char *path, const char *state, 
 	return file;
 }
 
-void show_add(struct session *session)
+/* A file that is pending in another path of the entry says nothing about this one. */
+static enum path_state show_find_state(const struct round *round, const struct names *names, struct cause cause)
 {
-	Etcfs__Control__SyncSummary *summary = &session->summary;
-	const struct round *round = &session->round;
-	struct arena *arena = session->arena;
+	bool is_elsewhere =
+	    cause.code == CAUSE_NONE && names->has_parts && names_have(&round->state.names, name_is_pending);
+	if ((cause.code != CAUSE_STANDBY && !is_elsewhere) || names_have(names, name_is_held))
+		return round_state(round);
+	return round->waits.code != CAUSE_NONE || names_have(names, name_is_pending) ? PATH_WAITING : PATH_SAME;
+}
+
+static Etcfs__Control__SyncPath *show_describe(const struct round *round, size_t part, struct arena *arena)
+{
+	const struct synced synced = parts_path(round->synced, part);
+	const struct names names = names_below(&round->state.names, parts_name(round->synced, part), arena);
 	Etcfs__Control__SyncPath *path = arena_take(arena, sizeof *path);
-	enum path_state outcome = round_state(round);
 	struct cause cause = round_summarize(round, arena);
-	if (cause.code == CAUSE_STANDBY && !names_have(&round->state.names, name_is_held))
-		outcome = round->waits.code != CAUSE_NONE || names_have(&round->state.names, name_is_pending)
-		              ? PATH_WAITING
-		              : PATH_SAME;
-	*path = (Etcfs__Control__SyncPath){.base = PROTO_BASE(etcfs__control__sync_path),
-	                                   .path = proto_data(bytes_of_string(round->synced->path)),
-	                                   .key = proto_data(bytes_of_string(round->synced->key)),
-	                                   .state = (char *)(outcome >= PATH_HELD      ? "held"
-	                                                     : outcome == PATH_WAITING ? "waiting"
-	                                                                               : "same"),
-	                                   .reason = arena_format(arena, "%s", cause.text ?: ""),
-	                                   .cause = (char *)cause_rows[cause.code].code,
-	                                   .output = arena_format(arena, "%s", round_output(round) ?: ""),
-	                                   .paused = round->synced->is_paused};
-	FOR_EACH_NAME(name, &round->state.names) {
+	enum path_state outcome = show_find_state(round, &names, cause);
+	bool has_output = outcome >= PATH_HELD || cause.code != CAUSE_NONE || !names.has_parts;
+	*path =
+	    (Etcfs__Control__SyncPath){.base = PROTO_BASE(etcfs__control__sync_path),
+	                               .path = proto_data(bytes_of_string(synced.path)),
+	                               .key = proto_data(bytes_of_string(synced.key)),
+	                               .state = (char *)(outcome >= PATH_HELD      ? "held"
+	                                                 : outcome == PATH_WAITING ? "waiting"
+	                                                                           : "same"),
+	                               .reason = arena_format(arena, "%s", cause.text ?: ""),
+	                               .cause = (char *)cause_rows[cause.code].code,
+	                               .output = arena_format(arena, "%s", has_output ? round_output(round) ?: "" : ""),
+	                               .paused = synced.is_paused};
+	FOR_EACH_NAME(name, &names) {
 		if (name_is_pending(name)) {
 			path->files = arena_more(arena, path->files, path->n_files, sizeof(void *));
 			path->files[path->n_files++] =
@@ -83,11 +91,43 @@ void show_add(struct session *session)
 			                                       (struct cause){.text = name->saved.kept.text}, arena);
 		}
 	}
-	warnings_print_suspects(round->synced, arena);
+	warnings_print_suspects(&synced, arena);
+	return path;
+}
+
+static bool show_includes(const struct synced *entry, size_t part, const char *below)
+{
+	return below[0] == '\0' || parts_find(entry, below) == part;
+}
+
+void show_add(struct session *session, const char *below)
+{
+	Etcfs__Control__SyncSummary *summary = &session->summary;
+	const struct round *round = &session->round;
+	struct arena *arena = session->arena;
+	for (size_t part = 0; part < parts_count(round->synced); part++) {
+		if (!show_includes(round->synced, part, below))
+			continue;
+		summary->paths = arena_more(arena, summary->paths, summary->n_paths, sizeof(void *));
+		summary->paths[summary->n_paths++] = show_describe(round, part, arena);
+	}
 	if (round->warning != NULL)
-		command_fail(EXIT_OK, "warning: %s: %s", round->synced->path, round->warning);
-	summary->paths = arena_more(arena, summary->paths, summary->n_paths, sizeof(void *));
-	summary->paths[summary->n_paths++] = path;
+		command_fail(EXIT_OK, "warning: %s: %s", parts_describe(round->synced, arena), round->warning);
+}
+
+void show_replace(struct session *session, const char *below)
+{
+	Etcfs__Control__SyncSummary *summary = &session->summary;
+	const struct synced *entry = session->round.synced;
+	size_t count = 0;
+	for (size_t at = 0; at < summary->n_paths; at++) {
+		const char *path = arena_dup_string(session->arena, proto_bytes(summary->paths[at]->path));
+		if (!parts_include(entry, path) ||
+		    !show_includes(entry, parts_find(entry, synced_rest(entry->path, path)), below))
+			summary->paths[count++] = summary->paths[at];
+	}
+	summary->n_paths = count;
+	show_add(session, below);
 }
 
 static void show_files(Etcfs__Control__SyncFile *const *files, size_t count, struct arena *arena)

@@ -7,7 +7,10 @@
 /* Prints the steps that were made, or those of a dry run, and where old files were kept. Nothing with --json. */
 void show_steps(const struct round *round);
 
-/* Adds the state of the last round's path to session->summary, and prints the path's warnings. */
-void show_add(struct session *session);
+/* Adds the state of the last round's paths to session->summary, and prints their warnings. `below` is as in struct
+ * choice, and selects among the paths of an entry with parts. */
+void show_add(struct session *session, const char *below);
+/* The same, but an earlier state of those paths no longer counts. */
+void show_replace(struct session *session, const char *below);
 /* Prints the summary, with remedies. EXIT_FAILED: something is held. */
 [[nodiscard]] enum cli_exit show_summary(struct session *session);

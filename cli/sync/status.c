@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/proto.h"
 #include "cli/sync/show.h"
 #include "sync/machine/boot.h"
 #include "sync/service/serve.h"
@@ -16,7 +17,9 @@ static const char *status_find_age(const struct round *look, Etcfs__Control__Syn
 {
 	const Etcfs__Control__Observing *observing = look->cluster != NULL ? look->cluster->status->observing : NULL;
 	const char *reason = NULL;
-	uint64_t age_ms = round_state(look) != PATH_SAME ? serve_behind_ms(look->synced->path, arena, &reason) : 0;
+	bool is_other_part = look->synced->part_count != 0 && strcmp(path->state, "same") == 0;
+	uint64_t age_ms =
+	    round_state(look) != PATH_SAME && !is_other_part ? serve_behind_ms(look->synced->path, arena, &reason) : 0;
 	if (observing != NULL && observing->age_ms > CONTROL_SYNC_LATE_MS && observing->age_ms > age_ms) {
 		age_ms = observing->age_ms;
 		reason = look->cluster->status->out_of_space
@@ -40,7 +43,8 @@ static void status_mark_outdated(Etcfs__Control__SyncPath *path)
 /* `late` is the reason why the path is behind, or NULL. */
 static enum cli_exit status_warn(const Etcfs__Control__SyncPath *path, const struct synced *synced, const char *late)
 {
-	const char *name = synced->path;
+	AUTO_ARENA struct arena arena = {0};
+	const char *name = arena_dup_string(&arena, proto_bytes(path->path));
 	if (path->paused)
 		command_fail(EXIT_OK, "warning: %s is paused on this machine; to continue, run: etcfs sync resume %s",
 		             name, name);
@@ -70,17 +74,24 @@ static enum cli_exit command_sync(const struct invocation *invocation, struct ar
 		return status;
 	size_t count = session.selected_count;
 	bool is_out_of_space = count != 0 && session.has_cluster && session.cluster.status->out_of_space;
-	const char **late = arena_zero(arena, count + 1, sizeof *late);
-	for (size_t at = 0; at < count; at++) {
+	struct shown {
+		const struct synced *entry;
+		const char *late;
+	} *shown = NULL; /* for each path of the summary */
+	for (size_t at = 0, path = 0; at < count; at++) {
 		session_run(&session, session.selected[at].synced, ROUND_DRY_RUN, NULL);
-		show_add(&session);
-		late[at] = status_find_age(&session.round, summary->paths[at], arena);
-		if (is_out_of_space)
-			status_mark_outdated(summary->paths[at]);
+		show_add(&session, session.selected[at].below);
+		for (; path < summary->n_paths; path++) {
+			shown = arena_more(arena, shown, path, sizeof *shown);
+			shown[path] = (struct shown){session.selected[at].synced,
+			                             status_find_age(&session.round, summary->paths[path], arena)};
+			if (is_out_of_space)
+				status_mark_outdated(summary->paths[path]);
+		}
 	}
 	status = show_summary(&session);
-	for (size_t at = 0; at < count; at++)
-		if (status_warn(summary->paths[at], session.selected[at].synced, late[at]) != EXIT_OK)
+	for (size_t at = 0; shown != NULL && at < summary->n_paths; at++)
+		if (status_warn(summary->paths[at], shown[at].entry, shown[at].late) != EXIT_OK)
 			status = EXIT_FAILED;
 	if (is_out_of_space)
 		status = command_fail(EXIT_FAILED, "no changes reach this machine, not even revocations; free up space "

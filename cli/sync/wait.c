@@ -7,6 +7,7 @@
 #include "base/proto.h"
 #include "cli/sync/session.h"
 #include "client/terminal/terminal.h"
+#include "client/local/parts.h"
 #include "sync/machine/machine.h"
 #include "sync/policy/join.h"
 #include "sync/service/serve.h"
@@ -89,17 +90,20 @@ static bool wait_look_at_all(const struct synced_list *list, Etcfs__Control__Syn
 	static const char *const words[] = {[WAIT_SYNCED] = "synced", [WAIT_WAITING] = "waiting", [WAIT_HELD] = "held"};
 	bool has_hope = false;
 	output->synced = true;
-	output->n_paths = list->count;
-	output->paths = arena_zero(arena, list->count + 1, sizeof(void *));
-	for (size_t at = 0; at < list->count; at++) {
+	output->n_paths = 0;
+	output->paths = arena_zero(arena, parts_expand(list, arena).count + 1, sizeof(void *));
+	for (const struct synced *entry = list->all; entry < list->all + list->count; entry++) {
 		AUTO_ARENA struct arena scratch = {0};
-		struct wait_outcome outcome = wait_look(&list->all[at], &scratch);
-		output->paths[at] = arena_take(arena, sizeof **output->paths);
-		*output->paths[at] =
-		    (Etcfs__Control__SyncWait__Path){.base = PROTO_BASE(etcfs__control__sync_wait__path),
-		                                     .path = proto_data(bytes_of_string(list->all[at].path)),
-		                                     .state = (char *)words[outcome.state],
-		                                     .reason = arena_format(arena, "%s", outcome.reason)};
+		struct wait_outcome outcome = wait_look(entry, &scratch);
+		for (size_t at = 0; at < parts_count(entry); at++) {
+			Etcfs__Control__SyncWait__Path *path = arena_take(arena, sizeof *path);
+			*path = (Etcfs__Control__SyncWait__Path){
+			    .base = PROTO_BASE(etcfs__control__sync_wait__path),
+			    .path = proto_data(bytes_of_string(parts_path(entry, at).path)),
+			    .state = (char *)words[outcome.state],
+			    .reason = arena_format(arena, "%s", outcome.reason)};
+			output->paths[output->n_paths++] = path;
+		}
 		output->synced &= outcome.state == WAIT_SYNCED;
 		has_hope |= outcome.state != WAIT_SYNCED && !outcome.is_stuck;
 	}

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "client/local/except.h"
+#include "client/local/parts.h"
 #include "client/local/unit_name.h"
 
 struct suspicion {
@@ -137,7 +138,7 @@ struct setting_list suspect_warnings(const struct synced *synced, struct arena *
 enum err suspect_check(const struct synced *synced, struct problem *ret_problem)
 {
 	AUTO_ARENA struct arena arena = {0};
-	const struct synced old = synced_read_one(synced->file, &arena);
+	const struct synced old = parts_read_path(synced->path, &arena);
 	const struct synced_options options = synced_options(synced, &arena), stored = synced_options(&old, &arena);
 	if (old.mistake != NULL && suspect_path(synced->path) != NULL)
 		return problem_set(ret_problem, "%s", suspect_path(synced->path));

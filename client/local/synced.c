@@ -17,6 +17,7 @@
 #include "base/visible.h"
 #include "client/local/except.h"
 #include "client/local/known.h"
+#include "client/local/parts.h"
 
 enum {
 	SYNCED_FILE_BYTES_MAX = 64 << 10,
@@ -185,12 +186,16 @@ bool synced_skips(const struct synced *synced, const char *path)
 	const char *rest = synced_rest(synced->path, path);
 	if (rest == NULL || rest[0] == '\0')
 		return false;
+	if (synced->part_count != 0)
+		return !parts_have(synced, rest) || synced_skips(&synced->parts[parts_find(synced, rest)], path);
 	return synced_excepts(synced, path, rest) || synced_is_own(path);
 }
 
 const char *synced_newly_skips(const struct synced *synced, const char *path)
 {
 	const char *rest = synced_rest(synced->path, path);
+	if (rest != NULL && parts_find(synced, rest) < synced->part_count)
+		return synced_newly_skips(&synced->parts[parts_find(synced, rest)], path);
 	bool is_inside = rest != NULL && rest[0] != '\0' && !synced_excepts(synced, path, rest);
 	const struct synced_rule *rule = is_inside ? synced_find(synced_newly_own, path) : NULL;
 	return rule != NULL ? rule->reason : NULL;
@@ -199,7 +204,13 @@ const char *synced_newly_skips(const struct synced *synced, const char *path)
 bool synced_contains(const struct synced *outer, const struct synced *inner)
 {
 	AUTO_ARENA struct arena arena = {0};
-	if (synced_rest(outer->path, inner->path) == NULL)
+	for (size_t at = 0; at < outer->part_count; at++)
+		if (synced_contains(&outer->parts[at], inner))
+			return true;
+	for (size_t at = 0; at < inner->part_count && outer->part_count == 0; at++)
+		if (synced_contains(outer, &inner->parts[at]))
+			return true;
+	if (outer->part_count + inner->part_count != 0 || synced_rest(outer->path, inner->path) == NULL)
 		return false;
 	for (char *above = arena_format(&arena, "%s", inner->path); strlen(above) > strlen(outer->path);
 	     *strrchr(above, '/') = '\0')
@@ -321,7 +332,12 @@ const char *synced_flag(const struct synced *synced, struct synced_option option
 
 static const char *synced_format(const struct synced *synced, struct arena *arena)
 {
-	const struct synced_options options = synced_options(synced, arena);
+	struct synced_options options = synced_options(synced, arena);
+	for (size_t part = 0; part < synced->part_count; part++) {
+		options_add(&options, "part", parts_name(synced, part) + 1, arena);
+		for (size_t at = 0; at < synced->parts[part].except_count; at++)
+			options_add(&options, "except", synced->parts[part].except[at], arena);
+	}
 	const char **lines = arena_zero(arena, options.count, sizeof *lines);
 	const char *head = arena_format(arena, "# Written by etcfs sync add.\npath = %s\n", synced->path);
 	size_t size = strlen(head);
@@ -399,7 +415,7 @@ static enum err synced_check_path(const struct synced *synced, struct arena *are
 	if (!synced_is_plain_path(path, arena))
 		return problem_set(problem, "cannot sync %s: the path must be absolute and at most %d bytes long", path,
 		                   SYNCED_PATH_BYTES_MAX);
-	TRY(synced_check_never(synced, synced_find_strict(path), problem));
+	TRY(synced_check_never(synced, synced->part_count == 0 ? synced_find_strict(path) : NULL, problem));
 	if (synced->key == NULL && synced_is_outside_etc(synced))
 		return problem_set(problem,
 		                   "%s is outside /etc, so it has no default key in the cluster; choose one with --as, "
@@ -491,6 +507,7 @@ enum err synced_complete(struct synced *synced, struct arena *arena, struct prob
 		    ret_problem,
 		    "invalid key '%s'; must be an absolute path, such as /staging/nginx, at most %d bytes long",
 		    synced->key, SYNCED_PATH_BYTES_MAX);
+	TRY(parts_complete(synced, arena, ret_problem));
 	const struct setting_list written = {synced->except, synced->except_count};
 	synced->except_count = 0;
 	for (size_t at = 0; at < written.count; at++)
@@ -524,26 +541,28 @@ static enum err synced_set_staged(struct synced *synced, const char *word, struc
 	return ERR_OK;
 }
 
-/* Removes the quotes and the comment. A value with an unclosed quote stays as it is, and is then refused. */
-static const char *synced_unquote(const char *written, struct arena *arena)
+const char *synced_unquote(const char *written, struct arena *arena)
 {
 	const char *bare;
 	return setting_read(bytes_of_string(written), arena, &bare) == ERR_OK ? bare : written;
 }
 
 /* Except for fixed words, a value is the rest of its line: quotes and '#' can belong to a command or a name. */
-static enum err synced_parse_line(const struct setting_line *line, struct arena *arena, struct synced *synced,
-                                  struct problem *problem)
+enum err synced_parse_line(const struct setting_line *line, struct arena *arena, struct synced *synced,
+                           struct problem *ret_problem)
 {
 	const char *name = line->has_value ? arena_dup_string(arena, line->name) : "";
 	const char *value = arena_dup_string(arena, setting_trim(line->written));
 	const char *word = synced_unquote(value, arena);
+	struct synced *last = synced->part_count != 0 ? &synced->parts[synced->part_count - 1] : synced;
 	if (strcmp(name, "path") == 0)
 		synced->path = value;
 	else if (strcmp(name, "as") == 0)
 		synced->key = value;
 	else if (strcmp(name, "except") == 0)
-		synced_append(&synced->except, &synced->except_count, value, arena);
+		synced_append(&last->except, &last->except_count, value, arena);
+	else if (strcmp(name, "part") == 0)
+		parts_append(synced, value, arena);
 	else if (strcmp(name, "check") == 0 && value[0] == '\0')
 		synced->has_no_check = true;
 	else if (strcmp(name, "check") == 0)
@@ -557,21 +576,21 @@ static enum err synced_parse_line(const struct setting_line *line, struct arena 
 	else if (strcmp(name, "stopped-if") == 0)
 		synced->stopped_if = value;
 	else if (strcmp(name, "staged") == 0)
-		return synced_set_staged(synced, word, problem);
+		return synced_set_staged(synced, word, ret_problem);
 	else if (strcmp(name, "groups") == 0)
 		synced_add_groups(synced, value, arena);
 	else if (strcmp(name, "on-conflict") == 0)
-		return synced_set_conflict(synced, word, problem);
+		return synced_set_conflict(synced, word, ret_problem);
 	else if (strcmp(name, "receive-only") == 0)
-		return synced_set_switch(&synced->is_receive_only, word, problem);
+		return synced_set_switch(&synced->is_receive_only, word, ret_problem);
 	else if (strcmp(name, "allow-system-file") == 0)
-		return synced_set_switch(&synced->is_system_file, word, problem);
+		return synced_set_switch(&synced->is_system_file, word, ret_problem);
 	else if (strcmp(name, "paused") == 0)
-		return synced_set_switch(&synced->is_paused, word, problem);
+		return synced_set_switch(&synced->is_paused, word, ret_problem);
 	else if (strcmp(name, "imported") == 0)
-		return synced_set_switch(&synced->is_imported, word, problem);
+		return synced_set_switch(&synced->is_imported, word, ret_problem);
 	else
-		return problem_set(problem,
+		return problem_set(ret_problem,
 		                   "line %zu has an unknown setting (expected path, as, except, check, reload, test, "
 		                   "test-timeout, stopped-if, staged, groups, on-conflict, receive-only, "
 		                   "allow-system-file or paused)",
@@ -641,7 +660,7 @@ static void synced_find_overlaps(struct synced_list *list, struct arena *arena)
 }
 
 /* Other names are those of editors' files, and of etcfs sync's own directories. */
-enum err synced_read(struct arena *arena, struct synced_list *ret_list, struct problem *ret_problem)
+enum err synced_read_entries(struct arena *arena, struct synced_list *ret_list, struct problem *ret_problem)
 {
 	struct synced_list list = {0};
 	AUTO_DIRECTORY DIR *directory = opendir(SYNCED_DIRECTORY);
@@ -656,8 +675,17 @@ enum err synced_read(struct arena *arena, struct synced_list *ret_list, struct p
 		return problem_set(ret_problem, SYNCED_DIRECTORY ": %s", strerror(errno));
 	if (list.count > 1)
 		qsort(list.all, list.count, sizeof *list.all, synced_order);
+	parts_drop_leftovers(&list);
 	synced_find_overlaps(&list, arena);
 	*ret_list = list;
+	return ERR_OK;
+}
+
+enum err synced_read(struct arena *arena, struct synced_list *ret_list, struct problem *ret_problem)
+{
+	struct synced_list entries = {0};
+	TRY(synced_read_entries(arena, &entries, ret_problem));
+	*ret_list = parts_expand(&entries, arena);
 	return ERR_OK;
 }
 
@@ -693,98 +721,4 @@ enum err synced_write(const struct synced *synced, struct problem *ret_problem)
 	if (error == 0)
 		error = label_rename(draft, path) ? file_sync_directory_if_possible(AT_FDCWD, SYNCED_DIRECTORY) : errno;
 	return error == 0 ? ERR_OK : problem_set(ret_problem, "%s: %s", path, strerror(error));
-}
-
-/* ---- a whole list as one text ---- */
-
-/* Adds quotes only where synced_parse_listed() needs them, because release 0.4 does not understand them. */
-static const char *synced_export_value(const char *name, const char *value, struct arena *arena)
-{
-	bool is_path = strcmp(name, "path") == 0 || strcmp(name, "as") == 0;
-	char quote = strchr(value, '"') != NULL ? '\'' : '"';
-	if (!is_path || strcmp(synced_unquote(value, arena), value) == 0)
-		return arena_format(arena, "%s = %s\n", name, value);
-	return arena_format(arena, "%s = %c%s%c\n", name, quote, value, quote);
-}
-
-const char *synced_export_entry(const struct synced *synced, struct arena *arena)
-{
-	const struct synced_options options = synced_options(synced, arena);
-	const char *entry = synced_export_value("path", synced->path, arena);
-	for (const struct synced_option *option = options.all; option < options.all + options.count; option++)
-		if (synced_flag(synced, *option, arena) != NULL)
-			entry = arena_format(arena, "%s%s", entry,
-			                     synced_export_value(option->name, option->value ?: "true", arena));
-	return entry;
-}
-
-const char *synced_export(const struct synced_list *list, struct arena *arena)
-{
-	const char *text = "# Paths to sync. To use this list, run: etcfs sync import FILE\n";
-	for (const struct synced *synced = list->all; synced < list->all + list->count; synced++)
-		text = arena_format(arena, "%s\n%s", text, synced_export_entry(synced, arena));
-	return text;
-}
-
-/* People write lists by hand, so paths and groups can have quotes and a comment here, and paths a trailing slash.
- * In the file of a single path, these characters have always been part of the value. */
-static enum err synced_parse_listed(struct setting_line line, struct arena *arena, struct synced *synced,
-                                    struct problem *problem)
-{
-	bool is_path = bytes_equal(line.name, BYTES_LITERAL("path")) || bytes_equal(line.name, BYTES_LITERAL("as"));
-	const char *written = arena_dup_string(arena, setting_trim(line.written));
-	if (is_path || bytes_equal(line.name, BYTES_LITERAL("groups")))
-		line.written = bytes_of_string(synced_unquote(written, arena));
-	while (is_path && line.written.size > 1 && line.written.data[line.written.size - 1] == '/')
-		line.written.size--;
-	return synced_parse_line(&line, arena, synced, problem);
-}
-
-static enum err synced_split_export(struct bytes text, struct arena *arena, struct synced_list *list,
-                                    struct problem *problem)
-{
-	for (struct setting_line line = {0}; setting_next_line(&text, &line);) {
-		bool begins = bytes_equal(line.name, BYTES_LITERAL("path"));
-		if (begins && list->count == SYNCED_MAX)
-			return problem_set(problem, "cannot sync more than %d paths on one machine", SYNCED_MAX);
-		if (begins)
-			list->all[list->count++] = (struct synced){.path = ""};
-		if (list->count == 0)
-			return problem_set(problem,
-			                   "line %zu: a sync list must begin with a line such as 'path = /etc/hosts'; "
-			                   "to create a list, run 'etcfs sync export'",
-			                   line.number);
-		TRY(synced_parse_listed(line, arena, &list->all[list->count - 1], problem));
-	}
-	return ERR_OK;
-}
-
-static enum err synced_check_exported(const struct synced_list *list, struct synced *synced, struct arena *arena,
-                                      struct problem *problem)
-{
-	synced->is_paused = synced->is_imported = false;
-	TRY(synced_complete(synced, arena, problem));
-	TRY(synced_check_new(synced, problem));
-	for (const struct synced *other = list->all; other < synced; other++)
-		if (strcmp(other->file, synced->file) == 0 || synced_contains(other, synced) ||
-		    synced_contains(synced, other))
-			return problem_set(problem, "it overlaps with %s; remove one of them from the list",
-			                   other->path);
-	return ERR_OK;
-}
-
-enum err synced_parse_export(struct bytes text, struct arena *arena, struct synced_list *ret_list,
-                             struct problem *ret_problem)
-{
-	struct synced_list list = {.all = arena_zero(arena, SYNCED_MAX, sizeof *list.all)};
-	struct problem problem;
-	if (setting_decode(text, arena, &text) != ERR_OK ||
-	    (text.size != 0 && memchr(text.data, '\0', text.size) != NULL))
-		return problem_set(ret_problem, "it is not UTF-8 text");
-	TRY(synced_split_export(text, arena, &list, ret_problem));
-	for (size_t at = 0; at < list.count; at++)
-		if (synced_check_exported(&list, &list.all[at], arena, &problem) != ERR_OK)
-			return problem_set(ret_problem, "path = %s: %s", list.all[at].path, problem.text);
-	*ret_list = list;
-	return ERR_OK;
 }

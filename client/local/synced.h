@@ -35,6 +35,8 @@ struct synced {
 	const char *groups;     /* of the system, whose members are synced; with commas between them. NULL: none */
 	const char **except;
 	size_t except_count;
+	struct synced *parts; /* If there are any, `path` is only their directory: client/local/parts.h */
+	size_t part_count;
 	enum synced_conflict on_conflict;
 	bool is_receive_only, is_paused;
 	bool is_system_file; /* --allow-system-file, and the path needs it */
@@ -52,6 +54,8 @@ struct synced_list {
 };
 
 /* Everything is in the arena. Fails only if the directory cannot be read. */
+enum err synced_read_entries(struct arena *arena, struct synced_list *ret_list, struct problem *ret_problem);
+/* The same, but each joined path comes by itself. */
 enum err synced_read(struct arena *arena, struct synced_list *ret_list, struct problem *ret_problem);
 /* Reads one file of the list. If it is missing or invalid, the result has a mistake. */
 struct synced synced_read_one(const char *file, struct arena *arena);
@@ -69,7 +73,13 @@ enum err synced_complete(struct synced *synced, struct arena *arena, struct prob
 enum err synced_check_new(const struct synced *synced, struct problem *ret_problem);
 enum err synced_write(const struct synced *synced, struct problem *ret_problem);
 
-/* The text of etcfs sync export: the list's entries one after the other, with only the options of etcfs sync add. */
+/* Sets the option in one line of a list. */
+enum err synced_parse_line(const struct setting_line *line, struct arena *arena, struct synced *synced,
+                           struct problem *ret_problem);
+/* Removes the quotes and the comment. A value with an unclosed quote stays as it is, and is then refused. */
+const char *synced_unquote(const char *written, struct arena *arena);
+
+/* The text of etcfs sync export: the list's paths one after the other, with only the options of etcfs sync add. */
 const char *synced_export(const struct synced_list *list, struct arena *arena);
 const char *synced_export_entry(const struct synced *synced, struct arena *arena);
 /* Parses such a text, and checks all that does not depend on the machine. */
@@ -106,7 +116,7 @@ bool synced_is_staged(const struct synced *synced);
 bool synced_is_outside_etc(const struct synced *synced);
 /* The rest after `top` of a path or key that is at or below it: "" or "/a/b". NULL: it is elsewhere. */
 const char *synced_rest(const char *top, const char *path);
-/* Whether `inner` is a part of `outer`, so that a machine cannot sync both. */
+/* Whether a path of `inner` is at or below one of `outer`, so that a machine cannot sync both. */
 bool synced_contains(const struct synced *outer, const struct synced *inner);
 /* Why no machine syncs this path, at least without --allow-system-file. NULL: there is no such reason. */
 const char *synced_never(const char *path);

@@ -11,9 +11,10 @@
 struct publish {
 	struct tree_plan *plan;
 	const struct tree_publish *asked;
-	int64_t revision;      /* of the view */
-	struct bytes *wanted;  /* the keys */
-	struct bytes recorder; /* the directory that records the removal; empty: none */
+	int64_t revision;        /* of the view */
+	struct bytes *wanted;    /* the keys */
+	struct bytes *recorders; /* for each emptied path, the directory that records the removal */
+	size_t recorder_count;
 	struct arena *scratch; /* for one key */
 };
 
@@ -25,6 +26,15 @@ static bool publish_wants(const struct publish *publish, struct bytes key)
 static bool publish_removes(const struct publish *publish, struct bytes key)
 {
 	return tree_has_key(publish->asked->removed, publish->asked->removed_count, key);
+}
+
+/* The first removal that this directory records. recorder_count: there is none. */
+static size_t publish_find_recorder(const struct publish *publish, struct bytes key)
+{
+	size_t at = 0;
+	while (at < publish->recorder_count && !bytes_equal(publish->recorders[at], key))
+		at++;
+	return at;
 }
 
 static enum err publish_look(struct publish *publish, struct bytes key, struct synced_key *ret_key)
@@ -119,10 +129,12 @@ static enum err publish_add_removals(struct publish *publish, const struct synce
 		if (bytes_have_prefix(name, BYTES_LITERAL(SYNC_ATTR_REMOVAL)))
 			TRY(xattr_edit(attr->xattrs, name, value, XATTR_SET, scratch, &attr->xattrs));
 	}
-	if (!bytes_equal(now->record.key, publish->recorder))
-		return ERR_OK;
-	return xattr_edit(attr->xattrs, bytes_of_string(sync_attr_removal(publish->plan->path, scratch)),
-	                  publish->asked->removal, XATTR_SET, scratch, &attr->xattrs);
+	for (size_t at = 0; at < publish->recorder_count; at++)
+		if (bytes_equal(now->record.key, publish->recorders[at]))
+			TRY(xattr_edit(attr->xattrs,
+			               bytes_of_string(sync_attr_removal(publish->asked->emptied[at], scratch)),
+			               publish->asked->removal, XATTR_SET, scratch, &attr->xattrs));
+	return ERR_OK;
 }
 
 /* A file that is the path itself changes in place, since it may be bind-mounted, unless a user may have it open. */
@@ -189,7 +201,8 @@ static enum err publish_keep_parent(struct publish *publish, size_t place)
 	const struct bytes *removed = publish->asked->removed;
 	struct bytes parent = tree_parent(removed[place]);
 	struct kv_directory directory;
-	if (parent.size <= 1 || publish_wants(publish, parent) || bytes_equal(parent, publish->recorder))
+	if (parent.size <= 1 || publish_wants(publish, parent) ||
+	    publish_find_recorder(publish, parent) < publish->recorder_count)
 		return ERR_OK;
 	while (place-- > 0 && bytes_have_prefix(removed[place], parent))
 		if (tree_parent(removed[place]).size == parent.size)
@@ -221,18 +234,28 @@ static enum err publish_remove(struct publish *publish, size_t place)
 	return tree_plan_check(publish->plan);
 }
 
-static enum err publish_record_removal(struct publish *publish, struct bytes top)
+static enum err publish_record_removals(struct publish *publish)
 {
-	struct bytes path = publish->plan->path;
-	struct synced_key now;
-	publish->recorder = publish_removes(publish, top) || publish_removes(publish, path) ? tree_parent(path) : top;
-	if (publish_wants(publish, publish->recorder))
-		return ERR_OK; /* publish_write() does it */
-	TRY(publish_look(publish, publish->recorder, &now));
-	if (now.attr.mode == 0)
-		return publish_conflict(publish, publish->recorder);
-	now.attr.mtime_ns = publish->plan->now_ns;
-	return publish_put(publish, &now, now.attr, BYTES_NONE);
+	struct arena *arena = publish->plan->arena;
+	publish->recorder_count = publish->asked->emptied_count;
+	publish->recorders = arena_zero(arena, publish->recorder_count + 1, sizeof *publish->recorders);
+	for (size_t at = 0; at < publish->recorder_count; at++) {
+		struct bytes path = publish->asked->emptied[at], top = tree_with(path, '/', arena);
+		bool is_removed = publish_removes(publish, top) || publish_removes(publish, path);
+		publish->recorders[at] = is_removed ? tree_parent(path) : top;
+	}
+	for (size_t at = 0; at < publish->recorder_count; at++) {
+		struct bytes recorder = publish->recorders[at];
+		struct synced_key now;
+		if (publish_wants(publish, recorder) || publish_find_recorder(publish, recorder) != at)
+			continue; /* publish_write() does it, or it is done */
+		TRY(publish_look(publish, recorder, &now));
+		if (now.attr.mode == 0)
+			return publish_conflict(publish, recorder);
+		now.attr.mtime_ns = publish->plan->now_ns;
+		TRY(publish_put(publish, &now, now.attr, BYTES_NONE));
+	}
+	return ERR_OK;
 }
 
 enum err tree_publish(struct tree_plan *plan, const struct tree_publish *asked)
@@ -251,8 +274,8 @@ enum err tree_publish(struct tree_plan *plan, const struct tree_publish *asked)
 	plan->keeps_times = true;
 	if (asked->watched_revision != 0)
 		TRY(publish_watch(&publish, top));
-	if (asked->removal.size != 0 && asked->removed_count != 0)
-		TRY(publish_record_removal(&publish, top));
+	if (asked->removed_count != 0)
+		TRY(publish_record_removals(&publish));
 	for (size_t at = 0; at < asked->removed_count; at++)
 		TRY(publish_remove(&publish, at));
 	plan->takes_over = true;

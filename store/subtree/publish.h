@@ -17,9 +17,11 @@ struct tree_publish {
 	size_t count;
 	const struct bytes *removed; /* keys, ascending; that of a directory stands for everything below it */
 	size_t removed_count;
-	int64_t base_revision;    /* ERR_CONFLICT if one of these keys has changed since */
-	int64_t watched_revision; /* not 0: the same for all trusted keys at and below the path */
-	struct bytes removal;     /* not empty: the value to record as sync_attr_removal() */
+	int64_t base_revision;       /* ERR_CONFLICT if one of these keys has changed since */
+	int64_t watched_revision;    /* not 0: the same for all trusted keys at and below the path */
+	const struct bytes *emptied; /* synced paths that lose their last file: the path itself, or names in it */
+	size_t emptied_count;
+	struct bytes removal; /* the value to record for each of them as sync_attr_removal() */
 };
 /* Creates missing directories above the path. Errors: see tree_restore(). */
 enum err tree_publish(struct tree_plan *plan, const struct tree_publish *asked);

@@ -23,6 +23,7 @@ struct cluster {
 	int64_t returned_revision;            /* the lowest of a file that went back, or was undeleted; 0: none */
 	const struct template_facts *machine; /* NULL: it has found no template */
 	const char *warning;                  /* about a key that is no longer synced; NULL: there is none */
+	bool has_directory;                   /* the common directory of an entry with parts exists */
 	struct cluster_facts facts;
 };
 
@@ -75,7 +76,7 @@ struct cluster_change {
 	struct bytes *contents;
 	size_t count;
 	bool guards_all;               /* it also fails if another name has changed */
-	bool empties;                  /* it leaves the key without files: see removal_is_confirmed */
+	bool empties[SYNCED_MAX];      /* it leaves that path of the entry without files: see struct removal_facts */
 	Etcfs__Control__Author *login; /* as in SyncSendRequest */
 };
 /* Sets the cluster's side of the names. ERR_CONFLICT: one of them has changed since the listing. */

@@ -7,6 +7,7 @@
 #include "base/lineage.h"
 #include "base/metadata.h"
 #include "base/proto.h"
+#include "client/local/parts.h"
 #include "store/object/sync_attr.h"
 #include "sync/cluster/templates.h"
 
@@ -18,8 +19,10 @@
 struct lister {
 	struct cluster *cluster;
 	const struct cluster_listing *listing;
-	bool has_begun;         /* a page has arrived, so the revision is fixed, and the node has applied it */
-	uint64_t removed_until; /* etcfs sync has removed the files of this revision on purpose; 0: unknown */
+	bool has_begun; /* a page has arrived, so the revision is fixed, and the node has applied it */
+	size_t part;    /* the path of the entry that is being listed */
+	/* For each path: etcfs sync has removed the files of this revision on purpose; 0: unknown. */
+	uint64_t removed_until[SYNCED_MAX];
 };
 
 /* NULL: it has none. */
@@ -220,15 +223,18 @@ static void cluster_skip(struct cluster *cluster, const struct cluster_listing *
 		                                path, reason);
 }
 
-static enum err cluster_list_entry(struct cluster *cluster, const struct cluster_listing *listing,
-                                   const Etcfs__Control__SyncEntry *entry, struct problem *problem)
+static enum err cluster_list_entry(const struct lister *lister, const Etcfs__Control__SyncEntry *entry,
+                                   struct problem *problem)
 {
 	AUTO_ARENA struct arena arena = {0};
-	size_t top = strlen(listing->synced->key);
+	struct cluster *cluster = lister->cluster;
+	const struct cluster_listing *listing = lister->listing;
+	size_t prefix = strlen(listing->synced->key), top = prefix + strlen(parts_name(listing->synced, lister->part));
+	cluster->has_directory |= entry->key.len == prefix + 1 && S_ISDIR(entry->mode);
 	if (entry->key.len < top)
 		return cluster_check_way(cluster, listing, entry, problem);
-	const char *text = arena_dup_string(&arena, bytes_from(proto_bytes(entry->key), top));
-	bool is_top = entry->key.len <= top + 1, is_text = strlen(text) == entry->key.len - top;
+	const char *text = arena_dup_string(&arena, bytes_from(proto_bytes(entry->key), prefix));
+	bool is_top = entry->key.len <= top + 1, is_text = strlen(text) == entry->key.len - prefix;
 	struct name *parent = is_top || !is_text ? NULL : cluster_find_parent(listing->names, text, &arena);
 	if (!is_top && (parent == NULL || !listing->allows(listing->synced, text))) {
 		if (parent != NULL)
@@ -251,14 +257,14 @@ bool cluster_continues(const struct cluster *cluster, const char *former_id)
 /* A record that was restored or imported from another cluster says nothing about the revisions of this one. */
 static void lister_note_removal(struct lister *lister, const Etcfs__Control__SyncEntry *entry, struct arena *arena)
 {
-	struct bytes key = bytes_of_string(lister->listing->synced->key);
+	struct bytes key = bytes_of_string(parts_path(lister->listing->synced, lister->part).key);
 	const char *record =
 	    entry->key.len <= key.size + 1 ? cluster_xattr(entry, sync_attr_removal(key, arena), arena) : NULL;
 	const char *colon = record != NULL ? strchr(record, ':') : NULL;
 	if (colon == NULL || !cluster_continues(lister->cluster, record))
 		return;
 	uint64_t revision = strtoull(colon + 1, NULL, 10);
-	lister->removed_until = MAX(lister->removed_until, revision);
+	lister->removed_until[lister->part] = MAX(lister->removed_until[lister->part], revision);
 }
 
 static bool lister_excludes(const struct lister *lister, const struct name *name)
@@ -291,12 +297,14 @@ static enum err lister_find_deletion(const struct lister *lister, struct name *n
 
 /* When sync deletes all files of a key, it leaves a record of that in the cluster. The record stays, so it must not
  * confirm the deletion of files that were created after it. */
-static enum err lister_end(struct lister *lister, struct problem *problem)
+static enum err lister_end_path(struct lister *lister, size_t part, struct problem *problem)
 {
-	struct names *names = lister->listing->names;
+	AUTO_ARENA struct arena arena = {0};
+	const struct synced *synced = lister->listing->synced;
+	const struct names names = names_below(lister->listing->names, parts_name(synced, part), &arena);
 	uint64_t newest = 0;
 	bool has_files = false;
-	FOR_EACH_NAME(name, names) {
+	FOR_EACH_NAME(name, &names) {
 		if (!name->facts.is_listed[SIDE_CLUSTER] && lister_excludes(lister, name))
 			name_list(name, SIDE_CLUSTER, &(struct version){0}, CLUSTER_STAMP_EXCLUDED);
 		else if (!name->facts.is_listed[SIDE_CLUSTER] && name->base.mode != 0)
@@ -310,9 +318,9 @@ static enum err lister_end(struct lister *lister, struct problem *problem)
 		has_files |= name->facts.is_listed[SIDE_CLUSTER] && name_exists(name, SIDE_CLUSTER) &&
 		             !name_is_directory(name) && name->facts.refusals[SIDE_CLUSTER].code == CAUSE_NONE;
 	}
-	names_end_listing(names, SIDE_CLUSTER);
-	lister->cluster->facts.was_emptied = lister->removed_until != 0;
-	lister->cluster->facts.removal_is_confirmed = !has_files && newest != 0 && newest <= lister->removed_until;
+	lister->cluster->facts.removals[part] =
+	    (struct removal_facts){.was_emptied = lister->removed_until[part] != 0,
+	                           .is_confirmed = !has_files && newest != 0 && newest <= lister->removed_until[part]};
 	return ERR_OK;
 }
 
@@ -356,7 +364,7 @@ static enum err lister_read_page(struct lister *lister, Etcfs__Control__SyncList
 	cluster->facts.file_bytes_max = page->file_bytes_max;
 	for (size_t at = 0; at < page->n_entries; at++) {
 		lister_note_removal(lister, page->entries[at], &arena);
-		TRY(cluster_list_entry(cluster, listing, page->entries[at], problem));
+		TRY(cluster_list_entry(lister, page->entries[at], problem));
 	}
 	struct bytes last =
 	    page->more && page->n_entries != 0 ? proto_bytes(page->entries[page->n_entries - 1]->key) : BYTES_NONE;
@@ -364,14 +372,53 @@ static enum err lister_read_page(struct lister *lister, Etcfs__Control__SyncList
 	return ERR_OK;
 }
 
-static enum err lister_read(struct lister *lister, const char *key, struct problem *problem)
+static enum err lister_read(struct lister *lister, const char *name, struct problem *problem)
 {
-	Etcfs__Control__SyncListRequest request = {.base = PROTO_BASE(etcfs__control__sync_list_request),
-	                                           .path = proto_data(bytes_of_string(key)),
-	                                           .cluster_id = lister->cluster->status->cluster_id};
+	AUTO_ARENA struct arena arena = {0};
+	const struct synced *synced = lister->listing->synced;
+	Etcfs__Control__SyncListRequest request = {
+	    .base = PROTO_BASE(etcfs__control__sync_list_request),
+	    .path = proto_data(bytes_of_string(arena_format(&arena, "%s%s", synced->key, name))),
+	    .cluster_id = lister->cluster->status->cluster_id};
+	lister->part = parts_find(synced, name);
 	do
 		TRY(lister_read_page(lister, &request, problem));
 	while (request.after.len != 0);
+	return ERR_OK;
+}
+
+/* Machines that sync a part by itself can have a plan for it. An entry with parts is in none of its stages, so it waits
+ * until the change has been released to all machines. */
+static enum err lister_read_part_gate(const struct lister *lister, const char *key, struct problem *problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	struct cluster *cluster = lister->cluster;
+	const Etcfs__Control__SyncListRequest request = {
+	    .base = PROTO_BASE(etcfs__control__sync_list_request),
+	    .path = proto_data(bytes_of_string(arena_format(&arena, "%s/.", key))),
+	    .revision = cluster->revision,
+	    .gate_of = proto_data(bytes_of_string(key)),
+	    .cluster_id = cluster->status->cluster_id};
+	const Etcfs__Control__SyncListResponse *page;
+	TRY(cluster_ask(cluster, &(struct cluster_call){"sync_list", &request.base, true, &arena}, &page, problem));
+	cluster->facts.gate.exists |= page->gate != NULL;
+	if (page->gate != NULL && page->gate->is_closed) {
+		cluster->facts.gate.is_closed = true;
+		cluster->facts.gate.reason = arena_format(lister->listing->names->arena, "%s", page->gate->reason);
+	}
+	return ERR_OK;
+}
+
+static enum err cluster_check_tops(const struct cluster_listing *listing, struct problem *problem)
+{
+	AUTO_ARENA struct arena arena = {0};
+	FOR_EACH_NAME(name, listing->names) {
+		const struct name *twin = name->parent == NULL ? names_find_namesake(listing->names, name) : NULL;
+		if (twin != NULL && name_exists(name, SIDE_CLUSTER) && name_exists(twin, SIDE_CLUSTER))
+			return problem_set(problem,
+			                   "%s is both a file and a directory in the cluster; remove one of them",
+			                   name_path(name, listing->synced->key, &arena));
+	}
 	return ERR_OK;
 }
 
@@ -379,26 +426,27 @@ enum err cluster_list(struct cluster *cluster, const struct cluster_listing *lis
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct lister lister = {.cluster = cluster, .listing = listing};
-	const char *key = listing->synced->key;
+	const struct synced *synced = listing->synced;
 	if (cluster->status->cluster_id[0] == '\0')
 		return problem_of(ERR_STALE_SESSION, ret_problem, "the node has not connected to its cluster yet");
 	cluster->facts.private_directory = NULL;
 	cluster->warning = NULL;
 	cluster->returned_revision = 0;
 	cluster->machine = NULL;
+	cluster->has_directory = false;
 	memset(&cluster->facts.gate, 0, sizeof cluster->facts.gate);
-	if (listing->only == NULL)
-		TRY(lister_read(&lister, key, ret_problem));
+	for (size_t at = 0; listing->only == NULL && at < parts_count(synced); at++)
+		TRY(lister_read(&lister, parts_name(synced, at), ret_problem));
 	for (size_t at = 0; listing->only != NULL && at < listing->only_count; at++)
-		TRY(lister_read(&lister, name_path(listing->only[at], key, &arena), ret_problem));
+		TRY(lister_read(&lister, name_path(listing->only[at], "", &arena), ret_problem));
 	if (!lister.has_begun) /* a name that no file can have, for the directories above it */
-		TRY(lister_read(&lister, arena_format(&arena, "%s/.", key), ret_problem));
-	TRY(lister_end(&lister, ret_problem));
+		TRY(lister_read(&lister, arena_format(&arena, "%s/.", parts_name(synced, 0)), ret_problem));
+	bool may_have_part_plans = synced_is_staged(synced) && !cluster->facts.gate.exists;
+	for (size_t at = 0; may_have_part_plans && at < synced->part_count; at++)
+		TRY(lister_read_part_gate(&lister, synced->parts[at].key, ret_problem));
+	for (size_t at = 0; at < parts_count(synced); at++)
+		TRY(lister_end_path(&lister, at, ret_problem));
+	names_end_listing(listing->names, SIDE_CLUSTER);
 	cluster->facts.has_traces = names_have(listing->names, name_has_traces);
-	const struct name *file = names_find(listing->names, ""), *directory = names_find(listing->names, "/");
-	if (file != NULL && directory != NULL && name_exists(file, SIDE_CLUSTER) &&
-	    name_exists(directory, SIDE_CLUSTER))
-		return problem_set(ret_problem, "%s is both a file and a directory in the cluster; remove one of them",
-		                   listing->synced->key);
-	return ERR_OK;
+	return cluster_check_tops(listing, ret_problem);
 }

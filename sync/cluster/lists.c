@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/proto.h"
+#include "client/local/parts.h"
 #include "sync/machine/machine.h"
 
 struct bytes lists_key(const char *member, struct arena *arena)
@@ -77,12 +78,13 @@ enum err lists_store(struct cluster *cluster, const struct synced_list *list, st
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return err;
 	struct bytes stored = err == ERR_OK ? proto_bytes(found->record->value) : BYTES_NONE;
+	const struct synced_list paths = parts_expand(list, &arena);
 	const struct identity machine = machine_identify(&arena);
 	const char *writer =
 	    arena_format(&arena, "%s %s", cluster->status->member_id, machine.is_temporary ? "" : machine.id);
 	const Etcfs__Control__PutRequest put = {.base = PROTO_BASE(etcfs__control__put_request),
 	                                        .key = get.key,
-	                                        .value = proto_data(lists_update(stored, writer, list, &arena))};
+	                                        .value = proto_data(lists_update(stored, writer, &paths, &arena))};
 	const Etcfs__Control__PutResponse *response;
 	if (bytes_equal(proto_bytes(put.value), stored))
 		return ERR_OK;

@@ -22,6 +22,7 @@
 #include "base/metadata.h"
 #include "base/path.h"
 #include "sync/machine/places.h"
+#include "client/local/parts.h"
 #include "sync/machine/machine.h"
 
 #define DISK_REFUSED ":refused"
@@ -275,7 +276,8 @@ static void disk_note_mounts(const struct disk_listing *listing, int directory, 
 {
 	AUTO_ARENA struct arena arena = {0};
 	uint8_t mounts = 1 + disk_is_mount(directory, leaf);
-	char *above = name->parent == NULL ? arena_format(&arena, "%s", listing->synced->path) : NULL;
+	char *above =
+	    name->parent == NULL ? arena_format(&arena, "%s", name_path(name, listing->synced->path, &arena)) : NULL;
 	while (above != NULL && strlen(above = dirname(above)) > strlen("/etc"))
 		mounts += disk_is_mount(AT_FDCWD, above);
 	name->facts.has_other_mount = name->saved.mounts != 0 && name->saved.mounts != mounts;
@@ -332,7 +334,8 @@ static enum err disk_list_name(const struct disk_listing *listing, int directory
 {
 	AUTO_ARENA struct arena arena = {0};
 	const char *top = listing->synced->path;
-	const char *text = parent != NULL ? arena_format(&arena, "%s%s", parent->text, leaf) : "";
+	const char *above = parent != NULL ? parent->text : listing->names->has_parts ? "/" : NULL;
+	const char *text = above != NULL ? arena_format(&arena, "%s%s", above, leaf) : "";
 	const char *path = arena_format(&arena, "%s%s", top, text);
 	struct stat facts = {0}; /* the node's mount is not asked, because it may hang */
 	if (!places_have(path) && fstatat(directory, leaf, &facts, AT_SYMLINK_NOFOLLOW) != 0)
@@ -377,8 +380,10 @@ enum err disk_list(const struct disk_listing *listing, struct problem *ret_probl
 {
 	AUTO_ARENA struct arena arena = {0};
 	const char *top = listing->synced->path;
-	if (listing->only == NULL)
-		TRY(disk_list_path(listing, top, NULL, ret_problem));
+	if (listing->only == NULL && listing->names->has_parts && listing->enters != NULL)
+		listing->enters(listing->argument, top);
+	for (size_t at = 0; listing->only == NULL && at < parts_count(listing->synced); at++)
+		TRY(disk_list_path(listing, parts_path(listing->synced, at).path, NULL, ret_problem));
 	for (size_t at = 0; listing->only != NULL && at < listing->only_count; at++)
 		for (struct name *name = listing->only[at]; name != NULL && !name->facts.is_listed[SIDE_LOCAL];
 		     name = name->parent)

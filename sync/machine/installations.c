@@ -9,8 +9,6 @@
 
 #include "base/file.h"
 
-#define INSTALLATIONS_FILE "/run/etcfs-sync.installations"
-
 static int installations_open(void)
 {
 	return open(INSTALLATIONS_FILE, O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);

@@ -8,6 +8,8 @@
 
 #include <stdint.h>
 
+#define INSTALLATIONS_FILE "/run/etcfs-sync.installations"
+
 /* Only a difference between two counts has a meaning. */
 uint64_t installations_count(void);
 /* Call it before and after files change, so that a crash in between counts too. It needs no lock, and never waits. */

@@ -258,7 +258,7 @@ static void guard_revise(const struct policy *policy)
 
 /* Accounts begin as the union of both sides. On a joining machine, an account that the cluster does not know is held
  * instead of deleted, because the administrator may depend on it. */
-static void guard_begin(const struct policy *policy)
+static void guard_begin(const struct policy *policy, struct names *names, struct removal_facts removal)
 {
 	FOR_EACH_NAME(name, policy->names) {
 		if (name->saved.is_default && !accounts_is_known_to_cluster(policy->accounts, policy->names, name)) {

@@ -37,9 +37,11 @@ struct cluster_facts {
 	uint64_t file_bytes_max;
 	/* The first directory above the key that not all users may pass. NULL: there is none. */
 	const char *private_directory;
-	bool has_traces;           /* a file is a template, or was one */
-	bool was_emptied;          /* etcfs sync has removed the last file of the key at some time */
-	bool removal_is_confirmed; /* no files are left, and etcfs sync has removed those that have a base here */
+	bool has_traces; /* a file is a template, or was one */
+	struct removal_facts {
+		bool was_emptied;  /* etcfs sync has removed the last file of the key at some time */
+		bool is_confirmed; /* no files are left, and etcfs sync has removed those that have a base here */
+	} removals[SYNCED_MAX];    /* for each path of the entry */
 	struct {
 		bool exists;        /* the path has a rollout plan, and the machine has not opted out */
 		bool is_closed;     /* a staged rollout has not reached this machine yet */
@@ -77,10 +79,10 @@ struct questions {
 
 /* The rules in which files and accounts differ. */
 struct source_rules {
-	/* Marks the deletions of one side if it seems to have lost everything. */
+	/* Marks the deletions of one side if it seems to have lost all these names, which are those of one path. */
 	void (*mark_removal)(struct names *names, enum side side);
-	/* At the first sync, after the differences have been classified. */
-	void (*begin)(const struct policy *policy);
+	/* At the first sync of one of the entry's paths, after the differences have been classified. */
+	void (*begin)(const struct policy *policy, struct names *names, struct removal_facts removal);
 	/* In every round, before the defaults of a joining machine give way. May be NULL. */
 	void (*add_defaults)(struct names *names);
 	/* Whether the cluster wins a conflict, unless --on-conflict says otherwise. */

@@ -75,7 +75,8 @@ static void edits_keep_together(const struct policy *policy)
 	bool is_incomplete = policy->is_watched && edits_are_incomplete(policy);
 	struct cause held = edits_find_held_part(policy);
 	FOR_EACH_NAME(name, policy->names) {
-		if (!name_is_to_publish(name) || name->facts.access != ACCESS_NONE || name->parent == NULL)
+		if (!name_is_to_publish(name) || name->facts.access != ACCESS_NONE ||
+		    (name->parent == NULL && !policy->names->has_parts))
 			continue;
 		if (held.code != CAUSE_NONE && !(name->decision.is_chosen && policy->choice->below[0] != '\0'))
 			outcome_stop(name, held);

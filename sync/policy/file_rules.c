@@ -46,13 +46,13 @@ static bool files_exist(const struct names *names, enum side side)
 
 /* If both sides have files, somebody has to choose. A directory whose last key was revoked is empty on purpose, so the
  * next machine that adds it must not fill it either. */
-static void files_begin(const struct policy *policy)
+static void files_begin(const struct policy *policy, struct names *names, struct removal_facts removal)
 {
-	const struct name *top = names_find(policy->names, "/");
-	bool is_emptied = policy->cluster->was_emptied && top != NULL && name_exists(top, SIDE_CLUSTER) &&
-	                  !HAS_BUG(SYNC_EMPTIED_REFILLED);
-	if (files_exist(policy->names, SIDE_LOCAL) && (is_emptied || files_exist(policy->names, SIDE_CLUSTER)))
-		accident_mark_differences(policy->names, CAUSE_ADDED);
+	const struct name *top = names_find_top(names, SIDE_CLUSTER);
+	bool is_emptied =
+	    removal.was_emptied && top != NULL && name_is_directory(top) && !HAS_BUG(SYNC_EMPTIED_REFILLED);
+	if (files_exist(names, SIDE_LOCAL) && (is_emptied || files_exist(names, SIDE_CLUSTER)))
+		accident_mark_differences(names, CAUSE_ADDED);
 }
 
 static bool files_cluster_wins(const struct name *name)

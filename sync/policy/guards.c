@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "client/local/except.h"
+#include "client/local/parts.h"
 #include "sync/policy/access.h"
 #include "sync/policy/earlier.h"
 #include "sync/policy/refusal.h"
@@ -64,11 +65,12 @@ const char *guard_find_except_list(const struct synced *synced, const struct nam
 	if (synced_is_users(synced) || name_exists(name, SIDE_CLUSTER) || !name_exists(name, SIDE_LOCAL) ||
 	    name_is_directory(name) || name->facts.lists_revoked)
 		return NULL;
-	for (size_t at = 0; at < synced->except_count; at++) {
-		const struct setting_list parts = except_split(synced->except[at], synced->path, &arena);
+	const struct synced own = parts_path(synced, parts_find(synced, name->text));
+	for (size_t at = 0; at < own.except_count; at++) {
+		const struct setting_list parts = except_split(own.except[at], own.path, &arena);
 		for (const struct name *above = name; parts.count != 0 && above->parent != NULL; above = above->parent)
-			if (guard_matches_any(parts, name_path(above, synced->path, &arena), synced->path))
-				return synced->except[at];
+			if (guard_matches_any(parts, name_path(above, synced->path, &arena), own.path))
+				return own.except[at];
 	}
 	return NULL;
 }

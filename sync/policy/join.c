@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "client/local/parts.h"
 #include "sync/policy/accident.h"
 
 /* ---- clones ---- */
@@ -20,6 +21,7 @@ static void join_start_over(struct state *state)
 {
 	struct state old = *state;
 	*state = state_empty(old.names.arena);
+	state->names.has_parts = old.names.has_parts;
 	state->key = old.key;
 	state->is_clone = true;
 	for (size_t at = 0; at < old.names.count && old.cluster_id[0] != '\0'; at++)
@@ -63,19 +65,10 @@ void join_follow_key(struct state *state, const char *key)
 
 /* ---- the first listing ---- */
 
-/* The path itself, as a file or as a directory. NULL: the side has neither. */
-static const struct name *join_find_top(const struct names *names, enum side side)
-{
-	const struct name *file = names_find(names, ""), *directory = names_find(names, "/");
-	if (directory != NULL && name_exists(directory, side))
-		return directory;
-	return file != NULL && name_exists(file, side) ? file : NULL;
-}
-
 /* A key that anybody could have created, or a file in place of a directory, is no reason to delete the local files. */
 static bool join_is_doubtful(const struct names *names)
 {
-	const struct name *here = join_find_top(names, SIDE_LOCAL), *there = join_find_top(names, SIDE_CLUSTER);
+	const struct name *here = names_find_top(names, SIDE_LOCAL), *there = names_find_top(names, SIDE_CLUSTER);
 	return there != NULL &&
 	       (there->facts.refusals[SIDE_CLUSTER].code != CAUSE_NONE || (here != NULL && here != there));
 }
@@ -85,10 +78,19 @@ static bool join_differs(const struct name *name)
 	return name->facts.is_busy || !name_is_same(name);
 }
 
-static bool join_may_publish(const struct policy *policy)
+static bool join_may_publish(const struct policy *policy, const char *top)
 {
 	const struct choice *choice = policy->choice;
-	return policy->is_adding || (choice != NULL && choice->winner == SIDE_LOCAL && choice->below[0] == '\0');
+	return policy->is_adding ||
+	       (choice != NULL && choice->winner == SIDE_LOCAL && synced_rest(choice->below, top) != NULL);
+}
+
+/* `part` is the number of one of the entry's paths. */
+static bool join_is_published(const struct policy *policy, size_t part)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct names names = names_below(policy->names, parts_name(policy->synced, part), &arena);
+	return names_find_top(&names, SIDE_CLUSTER) != NULL || policy->cluster->removals[part].was_emptied;
 }
 
 bool join_is_joining(const struct policy *policy)
@@ -106,29 +108,38 @@ bool join_is_joining(const struct policy *policy)
  *    directory. So is a group membership that the cluster has deleted. If the path is listed but its state is missing,
  *    a file that only this machine has is held too, because it may come from an old image.
  */
-struct cause join_begin(const struct policy *policy)
+static void join_begin_path(const struct policy *policy, size_t part)
 {
-	struct state *state = policy->state;
-	struct names *names = policy->names;
-	bool joins = join_is_joining(policy);
-	bool is_published = join_find_top(names, SIDE_CLUSTER) != NULL || policy->cluster->was_emptied;
-	if (state->first_boot_id[0] == '\0')
-		state->first_boot_id = state->boot_id;
-	/* The cluster lacks the key, and sync has not removed it on purpose. This machine's files may be defaults or
-	 * outdated, so the whole path is held until the key exists. This machine creates the key only during `etcfs
-	 * sync add`, or when the whole path is pushed. */
-	if (!is_published && !join_may_publish(policy))
-		return cause_with(policy->arena, CAUSE_NOT_IN_CLUSTER, policy->synced->key, policy->synced->path);
-	bool is_doubtful = joins && join_is_doubtful(names);
+	AUTO_ARENA struct arena arena = {0};
+	struct names names = names_below(policy->names, parts_name(policy->synced, part), &arena);
+	bool joins = join_is_joining(policy), is_published = join_is_published(policy, part);
+	bool is_doubtful = joins && join_is_doubtful(&names);
 	if (is_doubtful)
-		accident_mark_differences(names, CAUSE_ADDED);
-	FOR_EACH_NAME(name, names) {
+		accident_mark_differences(&names, CAUSE_ADDED);
+	FOR_EACH_NAME(name, &names) {
 		name->saved.is_unsynced = join_differs(name);
 		name->saved.is_default = name->saved.is_unsynced && joins && is_published && !is_doubtful;
 		if (!joins && !policy->is_adding && name_exists(name, SIDE_LOCAL) && !name_exists(name, SIDE_CLUSTER))
 			name->saved.mark = CAUSE_ADDED;
 	}
-	policy->rules->begin(policy);
+	policy->rules->begin(policy, &names, policy->cluster->removals[part]);
+}
+
+struct cause join_begin(const struct policy *policy)
+{
+	struct state *state = policy->state;
+	if (state->first_boot_id[0] == '\0')
+		state->first_boot_id = state->boot_id;
+	/* The cluster lacks the key, and sync has not removed it on purpose. This machine's files may be defaults or
+	 * outdated, so the whole entry is held until the key exists. This machine creates the key only during `etcfs
+	 * sync add`, or when the whole path is pushed. */
+	for (size_t part = 0; part < parts_count(policy->synced); part++) {
+		const struct synced path = parts_path(policy->synced, part);
+		if (!join_is_published(policy, part) && !join_may_publish(policy, parts_name(policy->synced, part)))
+			return cause_with(policy->arena, CAUSE_NOT_IN_CLUSTER, path.key, path.path);
+	}
+	for (size_t part = 0; part < parts_count(policy->synced); part++)
+		join_begin_path(policy, part);
 	return NO_CAUSE;
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/crc32c.h"
 #include "base/crypto.h"
+#include "client/local/synced.h"
 
 static uint64_t names_hash(const char *text)
 {
@@ -34,6 +35,8 @@ static struct name *names_get_parent(struct names *names, const char *text)
 	AUTO_ARENA struct arena scratch = {0};
 	size_t size = strlen(text);
 	const char *slash = size > 1 ? memrchr(text, '/', size - 1) : NULL;
+	if (slash == text && names->has_parts)
+		return NULL;
 	return slash != NULL ? names_get(names, arena_dup_string(&scratch, bytes_of(text, (size_t)(slash + 1 - text))))
 	                     : NULL;
 }
@@ -81,6 +84,28 @@ size_t names_count(const struct names *names, bool (*is)(const struct name *name
 	FOR_EACH_NAME(name, names)
 		count += is(name);
 	return count;
+}
+
+const struct name *names_find_top(const struct names *names, enum side side)
+{
+	const struct name *found = NULL;
+	FOR_EACH_NAME(name, names)
+		if (name->parent == NULL && name_exists(name, side) && (found == NULL || name_is_directory(name)))
+			found = name;
+	return found;
+}
+
+struct names names_below(const struct names *names, const char *top, struct arena *arena)
+{
+	struct names some = *names;
+	if (top[0] == '\0')
+		return some;
+	some.all = arena_zero(arena, names->count + 1, sizeof(void *));
+	some.count = 0;
+	FOR_EACH_NAME(name, names)
+		if (synced_rest(top, name->text) != NULL)
+			some.all[some.count++] = name;
+	return some;
 }
 
 enum err names_count_listed(struct names *names, enum side side, struct problem *ret_problem)

@@ -5,6 +5,9 @@
  *
  * A name is what follows the path, and the key: "" for a synced file, "/" for a synced directory, "/a/b" for a file in
  * it, "/a/" for a directory in it. So a file and a directory that replace each other are two names.
+ *
+ * In an entry with parts (client/local/parts.h), names follow the common directory, which itself has none. So each of
+ * its paths is a top, such as "/conf.d/" or "/main.cf".
  */
 #pragma once
 
@@ -207,6 +210,7 @@ struct names {
 	size_t sorted_count, listed[SIDES];
 	struct map index;
 	struct arena *arena;
+	bool has_parts;
 };
 
 /* Declares `each`, and runs the statement for each of the names. */
@@ -221,6 +225,10 @@ struct name *names_get(struct names *names, const char *text);
 void names_sort(struct names *names);
 bool names_have(const struct names *names, bool (*is)(const struct name *name));
 size_t names_count(const struct names *names, bool (*is)(const struct name *name));
+/* The synced path itself, as a directory or else as a file, among the names of one path. NULL: the side has neither. */
+const struct name *names_find_top(const struct names *names, enum side side);
+/* The names at and below one, such as "/conf.d". The result shares them, so it must neither grow nor be freed. */
+struct names names_below(const struct names *names, const char *top, struct arena *arena);
 /* Call this for each name that a listing finds. Fails above NAMES_MAX. */
 enum err names_count_listed(struct names *names, enum side side, struct problem *ret_problem);
 /* The directory that has the name of a file, or the reverse. NULL: there is none. */

@@ -120,7 +120,7 @@ static struct cause refusal_of_local(const struct policy *policy, struct name *n
 	if (S_ISREG(name->at[SIDE_LOCAL].mode) && name->facts.size > cluster->file_bytes_max)
 		return cause_with(policy->arena, CAUSE_TOO_LARGE,
 		                  arena_format(policy->arena, "%" PRIu64, cluster->file_bytes_max));
-	if (name->text[0] == '\0' && !name->decision.is_chosen && !name_is_same(name))
+	if (name->parent == NULL && !name_is_directory(name) && !name->decision.is_chosen && !name_is_same(name))
 		return refusal_of_local_top(policy, name);
 	return NO_CAUSE;
 }
@@ -173,7 +173,7 @@ static struct cause refusal_of_unknown_owner(const struct policy *policy, struct
 static struct cause refusal_of_link(const struct policy *policy, const struct name *name)
 {
 	const struct name *directory = names_find_namesake(policy->names, name);
-	const char *path = policy->synced->path;
+	const char *path = name_path(name, policy->synced->path, policy->arena);
 	struct bytes content;
 	bool has_files =
 	    ((name_exists(name, SIDE_LOCAL) || name->facts.is_busy) && !S_ISLNK(name->at[SIDE_LOCAL].mode)) ||

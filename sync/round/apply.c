@@ -5,6 +5,7 @@
 
 #include "base/bug.h"
 #include "sync/policy/outcome.h"
+#include "sync/round/joining.h"
 #include "sync/round/turns.h"
 
 static enum err apply_prepare(struct round *round, struct turns *turns, struct problem *problem)
@@ -13,6 +14,7 @@ static enum err apply_prepare(struct round *round, struct turns *turns, struct p
 	TRY(round->source.kind->stage(&round->source, problem));
 	if (!HAS_BUG(SYNC_CHANGES_UNCHECKED))
 		TRY(commands_check(round, STEP_APPLY, problem));
+	joining_advise(round);
 	if (names_have(&round->state.names, name_is_partial))
 		TRY(round->source.kind->stage(&round->source, problem));
 	TRY(commands_confirm_options(round, problem));

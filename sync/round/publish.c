@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/proto.h"
+#include "client/local/parts.h"
 #include "client/reload/checks.h"
 #include "sync/cluster/templates.h"
 #include "sync/policy/outcome.h"
@@ -96,6 +97,14 @@ static bool publish_deletes(const struct name *name)
 	return name->decision.step == STEP_PUBLISH && !name_exists(name, SIDE_LOCAL);
 }
 
+static void publish_find_emptied(struct cluster_change *change, struct arena *arena)
+{
+	for (size_t part = 0; part < parts_count(change->synced); part++) {
+		const struct names names = names_below(change->names, parts_name(change->synced, part), arena);
+		change->empties[part] = names_have(&names, publish_deletes) && !names_have(&names, publish_leaves_file);
+	}
+}
+
 /* Nothing of the steps that are left has reached the cluster. */
 static void publish_close(const struct names *names)
 {
@@ -113,9 +122,8 @@ static enum err publish_part(struct round *round, struct problem *problem)
 	struct cluster_change change = {.synced = round->synced,
 	                                .names = &state->names,
 	                                .guards_all = round->source.kind->is_one_table || round_is_first(round) ||
-	                                              names_have(&state->names, upgrade_is_sent),
-	                                .empties = names_have(&state->names, publish_deletes) &&
-	                                           !names_have(&state->names, publish_leaves_file)};
+	                                              names_have(&state->names, upgrade_is_sent)};
+	publish_find_emptied(&change, &arena);
 	enum err err = publish_gather(round, &change, &arena, problem);
 	change.login = publish_find_login(round, &change, &arena);
 	if (err == ERR_OK)

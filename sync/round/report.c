@@ -19,6 +19,17 @@ enum { REPORT_FILES_MAX = 10, REPORT_TEXT_BYTES_MAX = 600 };
 /* How long a failed check waits for another path. In a rollout, the timeout of the stage normally comes first. */
 enum { REPORT_PATIENCE_MS = 60 * 1000, REPORT_STAGED_PATIENCE_MS = 60 * 60 * 1000 };
 
+static Etcfs__Control__FollowedPart *report_part(const struct synced *part, struct arena *arena)
+{
+	Etcfs__Control__FollowedPart *reported = arena_take(arena, sizeof *reported);
+	*reported = (Etcfs__Control__FollowedPart){.base = PROTO_BASE(etcfs__control__followed_part),
+	                                           .path = proto_data(bytes_of_string(part->path)),
+	                                           .key = proto_data(bytes_of_string(part->key)),
+	                                           .except = (char **)part->except,
+	                                           .n_except = part->except_count};
+	return reported;
+}
+
 void report_note(struct report *report, size_t place, const struct synced *synced, struct bytes outcome)
 {
 	ProtobufCMessage *message;
@@ -30,6 +41,10 @@ void report_note(struct report *report, size_t place, const struct synced *synce
 	path->key = proto_data(bytes_of_string(synced->key));
 	path->except = (char **)synced->except;
 	path->n_except = synced->except_count;
+	path->parts = arena_zero(&report->arenas[place], synced->part_count + 1, sizeof(void *));
+	path->n_parts = synced->part_count;
+	for (size_t at = 0; at < synced->part_count; at++)
+		path->parts[at] = report_part(&synced->parts[at], &report->arenas[place]);
 	path->is_paused = synced->is_paused;
 	path->is_staged = synced_is_staged(synced);
 	path->facts = template_facts_encode(template_facts_read(&report->arenas[place]), &report->arenas[place]);

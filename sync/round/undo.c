@@ -33,6 +33,7 @@ static enum err undo_decide(struct undo *undo, struct problem *problem)
 	                                        .filter = source->kind->shared,
 	                                        .revision = undo->revision,
 	                                        .is_past = true};
+	past->state.names.has_parts = past->synced->part_count != 0;
 	TRY(source->kind->list(source, &(struct circumstances){0}, problem));
 	TRY(cluster_list(past->cluster, &listing, problem));
 	TRY(source->kind->complete(source, problem));

@@ -42,7 +42,8 @@ static void tally_add_path(struct tally *tally, const char *machine, const Etcfs
 	const char *top = tally->round->synced->key;
 	for (size_t at = tally->count; at-- > 0;) {
 		const char *key = name_path(tally->names[at], top, arena);
-		if (!scope_holds(proto_bytes(path->key), bytes_of_string(key)))
+		if (!scope_holds(proto_bytes(path->key), bytes_of_string(key)) ||
+		    !control_follows(path, bytes_of_string(key), &(struct bytes){0}))
 			continue;
 		if (tally->has_asked && path->is_connected && !path->has_answered) {
 			tally->awaited = machine;

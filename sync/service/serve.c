@@ -19,6 +19,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/proto.h"
+#include "client/local/parts.h"
 #include "sync/cluster/lists.h"
 #include "sync/round/report.h"
 #include "sync/service/child.h"
@@ -105,6 +106,22 @@ static void serve_note_all(struct serve *serve)
 		serve->children[at].changes.is_all = true;
 }
 
+static bool serve_is_plan_of(const struct synced *synced, struct bytes key, struct arena *arena)
+{
+	bool is_plan = bytes_equal(key, bytes_of_string(control_plan_key(bytes_of_string(synced->key), arena)));
+	for (size_t at = 0; at < synced->part_count; at++)
+		is_plan |= serve_is_plan_of(&synced->parts[at], key, arena);
+	return is_plan;
+}
+
+static bool serve_overlaps(const struct synced *synced, struct bytes key)
+{
+	for (size_t at = 0; at < parts_count(synced); at++)
+		if (scope_overlaps(bytes_of_string(parts_path(synced, at).key), key))
+			return true;
+	return false;
+}
+
 /* A large change comes in several answers, and is complete only with the last one, so it needs a full listing. */
 static void serve_note_change(struct serve *serve, size_t place, const Etcfs__Control__Change *change,
                               struct arena *arena)
@@ -114,8 +131,8 @@ static void serve_note_change(struct serve *serve, size_t place, const Etcfs__Co
 	struct bytes top = bytes_of_string(synced->key);
 	for (size_t at = 0; at < change->n_events; at++) {
 		struct bytes key = proto_bytes(change->events[at]->record->key);
-		changes->is_all |= bytes_equal(key, bytes_of_string(control_plan_key(top, arena)));
-		if (!scope_holds(top, key))
+		changes->is_all |= serve_is_plan_of(synced, key, arena);
+		if (!scope_holds(top, key) || !serve_overlaps(synced, key))
 			continue;
 		serve->children[place].revision = change->revision;
 		changes->is_all |= change->revision > serve->revision || key.size > PATH_MAX;
@@ -162,7 +179,7 @@ static void serve_read_watch(struct serve *serve)
 			serve->children[at].changes.is_all = true;
 		else if (answer->question == NULL)
 			serve_note_change(serve, at, answer->change, &arena);
-		else if (scope_overlaps(bytes_of_string(serve->list.all[at].key), proto_bytes(answer->question->path)))
+		else if (serve_overlaps(&serve->list.all[at], proto_bytes(answer->question->path)))
 			serve_note_question(&serve->children[at], answer->question, &arena);
 	}
 }
@@ -174,10 +191,11 @@ static void serve_begin_watch(struct serve *serve)
 	arena_reset(arena);
 	Etcfs__Control__WatchRequest request = ETCFS__CONTROL__WATCH_REQUEST__INIT;
 	request.path = proto_data(BYTES_LITERAL("/"));
-	request.within = arena_zero(arena, serve->list.count + 1, sizeof *request.within);
-	for (size_t at = 0; at < serve->list.count; at++) {
-		if (serve->list.all[at].mistake == NULL)
-			request.within[request.n_within++] = proto_data(bytes_of_string(serve->list.all[at].key));
+	const struct synced_list paths = parts_expand(&serve->list, arena);
+	request.within = arena_zero(arena, paths.count + 1, sizeof *request.within);
+	for (size_t at = 0; at < paths.count; at++) {
+		if (paths.all[at].mistake == NULL)
+			request.within[request.n_within++] = proto_data(bytes_of_string(paths.all[at].key));
 	}
 	if (request.n_within != 0)
 		request.within[request.n_within++] = proto_data(BYTES_LITERAL(CONTROL_PLANS));

@@ -4,6 +4,7 @@
 
 #include "base/bug.h"
 #include "base/clock.h"
+#include "client/local/parts.h"
 #include "sync/machine/packages.h"
 #include "sync/machine/places.h"
 #include "sync/machine/sshd.h"
@@ -73,6 +74,17 @@ static bool files_are_all_gone(const struct names *names)
 		has_changed |= name->facts.has_changed[SIDE_LOCAL];
 	}
 	return had_files > 1 && has_changed;
+}
+
+static bool files_has_emptied_path(const struct source *source)
+{
+	for (size_t at = 0; at < parts_count(source->synced); at++) {
+		AUTO_ARENA struct arena arena = {0};
+		const struct names names = names_below(&source->state->names, parts_name(source->synced, at), &arena);
+		if (files_are_all_gone(&names))
+			return true;
+	}
+	return false;
 }
 
 static bool files_is_busy(const struct name *name)
@@ -160,14 +172,14 @@ enum err files_list(struct source *source, struct circumstances *circumstances, 
 {
 	struct names *names = &source->state->names;
 	TRY(files_scan(source, circumstances, ret_problem));
-	source->is_reachable = disk_is_reachable(source->synced->path);
+	source->is_reachable = disk_is_reachable(parts_path(source->synced, 0).path);
 	uint64_t unrest_ms = source_unrest_ms(source);
 	enum manager running = source->is_first ? packages_find_running() : MANAGER_NONE;
 	if (running != MANAGER_NONE)
 		return problem_of(ERR_BUSY, ret_problem,
 		                  "%s is running and may be changing files; try again when it has finished",
 		                  packages_name(running));
-	bool is_emptied = files_are_all_gone(names);
+	bool is_emptied = files_has_emptied_path(source);
 	if ((source->is_first || is_emptied) && unrest_ms != 0 && unrest_ms < SETTLE_MS)
 		return source_is_changing(ret_problem);
 	access_classify(source->synced, names);

@@ -58,7 +58,7 @@ static bool lost_is_missing(const struct synced_list *list, const char *file, st
 enum err lost_read_list(struct arena *arena, struct synced_list *ret_list, struct problem *ret_problem)
 {
 	glob_t found = {0};
-	TRY(synced_read(arena, ret_list, ret_problem));
+	TRY(synced_read_entries(arena, ret_list, ret_problem));
 	size_t count = glob(STATE_DIRECTORY "/*" LOST_SUFFIX, 0, NULL, &found) == 0 ? found.gl_pathc : 0;
 	for (size_t at = 0; at < count; at++) {
 		const char *leaf = basename(found.gl_pathv[at]);

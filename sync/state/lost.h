@@ -9,5 +9,5 @@
 
 void lost_expect(const struct synced *synced);
 void lost_forget(const struct synced *synced);
-/* As synced_read(), and adds each lost path with a mistake that says what to do. */
+/* As synced_read_entries(), and adds each lost path with a mistake that says what to do. */
 enum err lost_read_list(struct arena *arena, struct synced_list *ret_list, struct problem *ret_problem);

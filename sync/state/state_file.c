@@ -17,6 +17,7 @@
 #include "base/memory.h"
 #include "base/proto.h"
 #include "sync/machine/disk.h"
+#include "client/local/parts.h"
 #include "sync/machine/spare.h"
 #include "sync/policy/outcome.h"
 #include "sync/state/state.pb-c.h"
@@ -232,10 +233,14 @@ static void state_load_verification(struct state *own, const Sync__Verification 
 	VERIFICATION_FIELDS(LOAD_PLAIN, LOAD_TEXT)
 }
 
-static void state_add(struct names *names, const Sync__Name *stored, struct arena *scratch)
+/* The names of a part that has been removed from the entry are forgotten. */
+static void state_add(const struct synced *synced, struct names *names, const Sync__Name *stored, struct arena *scratch)
 {
 	struct arena *arena = names->arena;
-	struct name *own = names_get(names, arena_dup_string(scratch, proto_bytes(stored->text)));
+	const char *text = arena_dup_string(scratch, proto_bytes(stored->text));
+	if (parts_find(synced, text) == parts_count(synced))
+		return;
+	struct name *own = names_get(names, text);
 	struct saved *saved = &own->saved;
 	NAME_FIELDS(LOAD_PLAIN, LOAD_TEXT, LOAD_VERSION)
 	saved->mark = stored->mark < STATE_MARKS ? state_marks[stored->mark] : CAUSE_ADDED;
@@ -269,13 +274,14 @@ static void state_add(struct names *names, const Sync__Name *stored, struct aren
 }
 
 /* The file begins with the dormant names, and each record begins with its text, so the records that a round does not
- * need can stay packed. One unchanged file is loaded anyway, or the policy would take a deletion of the changed files
- * for a deletion of all files. */
-static enum err state_decode_dormant(struct cursor *cursor, const struct changes *changes, struct state *state)
+ * need can stay packed. One unchanged file of each path is loaded anyway, or the policy would take a deletion of the
+ * changed files for a deletion of all files. */
+static enum err state_decode_dormant(const struct synced *synced, struct cursor *cursor, const struct changes *changes,
+                                     struct state *state)
 {
 	AUTO_ARENA struct arena scratch = {0};
 	uint8_t *packed = changes != NULL ? arena_take(state->names.arena, cursor->rest.size) : NULL;
-	bool has_other = false;
+	bool has_other[SYNCED_MAX + 1] = {false};
 	while (cursor->rest.size != 0 && cursor->rest.data[0] == STATE_NAMES_TAG) {
 		struct bytes record = cursor->rest;
 		cursor_u8(cursor);
@@ -283,8 +289,10 @@ static enum err state_decode_dormant(struct cursor *cursor, const struct changes
 		if (cursor->bad || body.size == 0)
 			return ERR_CORRUPT;
 		struct cursor text = cursor_over(bytes_from(body, 1));
-		bool is_wanted = changes == NULL || changes_have(changes, cursor_sized(&text));
-		if (has_other && !is_wanted) {
+		struct bytes name = cursor_sized(&text);
+		bool is_wanted = changes == NULL || changes_have(changes, name);
+		size_t part = synced->part_count != 0 ? parts_find(synced, arena_dup_string(&scratch, name)) : 0;
+		if (has_other[part] && !is_wanted) {
 			record.size -= cursor->rest.size;
 			memcpy(packed + state->dormant.size, record.data, record.size);
 			state->dormant = bytes_of(packed, state->dormant.size + record.size);
@@ -292,21 +300,22 @@ static enum err state_decode_dormant(struct cursor *cursor, const struct changes
 		}
 		ProtobufCMessage *message;
 		TRY(control_unpack(&sync__name__descriptor, body, &scratch, &message));
-		state_add(&state->names, (const Sync__Name *)message, &scratch);
-		has_other |= !is_wanted && ((const Sync__Name *)message)->common != NULL;
+		state_add(synced, &state->names, (const Sync__Name *)message, &scratch);
+		has_other[part] |= !is_wanted && ((const Sync__Name *)message)->common != NULL;
 		arena_reset(&scratch);
 	}
 	return ERR_OK;
 }
 
-static enum err state_decode(struct bytes content, const struct changes *changes, struct arena *scratch,
-                             struct state *own)
+static enum err state_decode(const struct synced *synced, struct bytes content, const struct changes *changes,
+                             struct arena *scratch, struct state *own)
 {
 	struct arena *arena = own->names.arena;
 	ProtobufCMessage *message;
 	struct cursor head = cursor_over(content);
 	own->checksum = cursor_u32(&head);
-	if (head.bad || own->checksum != crc32c(0, head.rest) || state_decode_dormant(&head, changes, own) != ERR_OK ||
+	if (head.bad || own->checksum != crc32c(0, head.rest) ||
+	    state_decode_dormant(synced, &head, changes, own) != ERR_OK ||
 	    control_unpack(&sync__state__descriptor, head.rest, scratch, &message) != ERR_OK)
 		return ERR_CORRUPT;
 	const Sync__State *stored = (const Sync__State *)message;
@@ -320,7 +329,7 @@ static enum err state_decode(struct bytes content, const struct changes *changes
 	                           CAUSE_LOCAL_ERROR);
 	state_load_verification(own, stored->verification, arena);
 	for (size_t at = 0; at < stored->n_names; at++)
-		state_add(&own->names, stored->names[at], scratch);
+		state_add(synced, &own->names, stored->names[at], scratch);
 	names_sort(&own->names);
 	return ERR_OK;
 }
@@ -344,9 +353,10 @@ enum err state_load_some(const struct synced *synced, const struct changes *chan
 	const char *path = state_path(synced->file, "state", &scratch);
 	struct bytes content;
 	*ret_state = state_empty(arena);
+	ret_state->names.has_parts = synced->part_count != 0;
 	enum err err = file_read(path, STATE_BYTES_MAX, &scratch, &content);
 	if (err == ERR_OK) {
-		err = state_decode(content, changes, &scratch, ret_state);
+		err = state_decode(synced, content, changes, &scratch, ret_state);
 		ret_state->size = content.size;
 	}
 	if (err == ERR_OK || err == ERR_NOT_FOUND)

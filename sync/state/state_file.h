@@ -6,6 +6,8 @@
 #include "sync/policy/state.h"
 #include "sync/state/changes.h"
 
+#define STATE_LIST_LOCK "list" /* It is held while a file of the list is rewritten. */
+
 /* Makes both directories of etcfs sync, and opens a file that only serves for locks. Returns -1 with the problem. */
 int state_open_lock(const char *name, struct problem *ret_problem);
 

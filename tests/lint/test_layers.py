@@ -21,7 +21,7 @@ CYCLE_FILES_MAX = 8
 POLICY_CALLS = (
     "arena_", "memory_", "map_", "bytes_", "buffer_", "cursor_", "setting_", "crc32c", "check_failed", "problem_",
     "quantity_count", "template_merge", "template_has_", "except_", "synced_quote", "synced_is_users", "bug_planted",
-    "synced_is_staged",
+    "synced_is_staged", "synced_rest", "parts_count", "parts_find", "parts_name", "parts_path",
     "protobuf_c_", "EVP_Digest", "EVP_sha256", "str", "stp", "mem", "fnmatch", "qsort", "bsearch", "free", "snprintf",
     "fmemopen", "fgetpwent_r", "fgetgrent_r", "fgetspent_r", "fclose",  # libc parses a line in memory
     "crypto_require", "basename", "visible_is_plain", "sync__", "__", "_GLOBAL_OFFSET_TABLE_")

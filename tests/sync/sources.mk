@@ -12,6 +12,7 @@ SYNC_TESTS = \
 	tests/sync/test_history.py \
 	tests/sync/test_hosts.py \
 	tests/sync/test_known_services.py \
+	tests/sync/test_joined.py \
 	tests/sync/test_labels.py \
 	tests/sync/test_links.py \
 	tests/sync/test_local_restore.py \
