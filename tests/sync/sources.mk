@@ -25,6 +25,7 @@ SYNC_TESTS = \
 	tests/sync/test_rpm.py \
 	tests/sync/test_stages.py \
 	tests/sync/test_templates.py \
+	tests/sync/test_turns.py \
 	tests/sync/test_users.py \
 	tests/sync/test_verify.py
 SYNC_TESTS_EXHAUSTIVE = \
