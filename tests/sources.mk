@@ -53,6 +53,7 @@ include tests/fuzz/sources.mk
 include tests/sim/sources.mk
 include tests/sim/sync/sources.mk
 include tests/sim/rollout/sources.mk
+include tests/sim/entries/sources.mk
 include tests/lib/sources.mk
 include tests/mount/sources.mk
 include tests/sync/sources.mk

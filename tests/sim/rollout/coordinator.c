@@ -126,12 +126,12 @@ static bool coordinator_changes(void *argument, struct bytes key)
 static struct stages_machine coordinator_judge(const struct machine *machine)
 {
 	const struct stages_change change = {coordinator_plan(), coordinator_changes, NULL};
-	Etcfs__Control__Followed followed = *machine->report, *paths[] = {&followed};
+	Etcfs__Control__Followed followed = *machine->entries->report, *paths[] = {&followed};
 	const Etcfs__Control__MachineReport report = {.paths = paths, .n_paths = 1, .trouble = (char *)""};
 	followed.key = proto_data(bytes_of_string(world.setup.key));
 	followed.is_connected = machine->serves;
-	followed.is_staged = synced_is_staged(&machine->synced);
-	followed.is_paused = machine->synced.is_paused;
+	followed.is_staged = synced_is_staged(&machine->entries->synced);
+	followed.is_paused = machine->entries->synced.is_paused;
 	followed.has_answered = followed.question == coordinator.question;
 	return stages_judge(&change, machine->label, true,
 	                    machine->is_up && machine_is_online(machine) ? &report : NULL);

@@ -137,7 +137,7 @@ void checker_see_sync(const struct process *process)
 	seen->disk_changes = machine->disk.changes;
 	seen->has = change_number(promises_machine_text(machine));
 	if (!seen->has_had[seen->has] && !promises.changes[seen->has].is_approved && process->intent != INTENT_PULL &&
-	    synced_is_staged(&machine->synced))
+	    synced_is_staged(&machine->entries->synced))
 		promises_see_installation(machine, seen->has);
 	seen->has_had[seen->has] = true;
 }
@@ -153,7 +153,7 @@ void promises_advance(void)
 	for (EACH_MACHINE(machine)) {
 		struct change *change = &promises.changes[seens[machine - machines].runs];
 		if (change->kind == CHANGE_GOOD && change->works_since_ns == 0 && machine->is_up &&
-		    !machine->has_outage && synced_is_staged(&machine->synced))
+		    !machine->has_outage && synced_is_staged(&machine->entries->synced))
 			change->works_since_ns = world.now_ns;
 	}
 }
@@ -246,7 +246,7 @@ static const char *machine_excuse_revert(const struct machine *machine, const st
 static bool promises_has_healthy_machine(const struct change *change)
 {
 	for (EACH_MACHINE(machine))
-		if (synced_is_staged(&machine->synced) && !promises_has_own_edit(machine, change) &&
+		if (synced_is_staged(&machine->entries->synced) && !promises_has_own_edit(machine, change) &&
 		    (troubles_since(machine, change->saved_ns - PROMISES_AFTERMATH_NS) & ~PROMISES_HARMLESS) == 0)
 			return true;
 	return false;
@@ -316,13 +316,13 @@ void promises_check_undone(void)
 			continue;
 		if (change->kind == CHANGE_FILLS_DISK)
 			had &= ~(troubles_begun_since(machine, change->saved_ns) & TROUBLE_FULL);
-		if (seen->has == seen->edit && strstr(machine->report_text, ": conflict") != NULL)
+		if (seen->has == seen->edit && strstr(machine->entries->report_text, ": conflict") != NULL)
 			promises_accept("an unapproved edit stays on its machine as a conflict");
 		else if ((had & ~(TROUBLE_HELD | TROUBLE_SLOW)) != 0)
 			promises_accept("an unapproved change stays on a machine that is in trouble");
 		else
 			world_fail(PROMISE_UNDONE, "%s still has change %u, and reports %s", machine->label, seen->has,
-			           machine->report_text);
+			           machine->entries->report_text);
 	}
 }
 

@@ -132,7 +132,7 @@ static bool story_may_edit(const struct machine *machine, enum change_kind kind)
 	const unsigned hindrances = TROUBLE_PAUSED | TROUBLE_BOOTING | TROUBLE_FULL | TROUBLE_OFF | TROUBLE_CUT_OFF;
 	size_t others = 0;
 	for (EACH_MACHINE(other))
-		others += other != machine && synced_is_staged(&other->synced);
+		others += other != machine && synced_is_staged(&other->entries->synced);
 	return (troubles_of(machine) & hindrances) == 0 && machine->command == NULL &&
 	       strcmp(promises_machine_text(machine), promises_cluster_text()) == 0 &&
 	       (kind != CHANGE_FAILS_LATER || others != 0);
@@ -218,10 +218,10 @@ static bool story_has_arrived(const char *text)
 /* A bad edit stays in place, and is held, if the previous files fail their test too. */
 static bool story_has_unwanted_edit(const struct machine *machine)
 {
-	for (size_t at = 0; at < machine->report->n_files; at++)
-		if (strcmp(machine->report->files[at]->cause, "edit-fails-test") == 0)
+	for (size_t at = 0; at < machine->entries->report->n_files; at++)
+		if (strcmp(machine->entries->report->files[at]->cause, "edit-fails-test") == 0)
 			return change_kind(promises_machine_text(machine)) != CHANGE_GOOD;
-	return strstr(machine->report_text, "/etc/app" CHANGED_NAME ": conflict") != NULL;
+	return strstr(machine->entries->report_text, "/etc/app" CHANGED_NAME ": conflict") != NULL;
 }
 
 /* A service that is started with bad files fails again, so the repair begins with good ones. An edit that was made
@@ -258,7 +258,7 @@ static void story_end(void)
 		machine++;
 	if (!story_has_arrived(text))
 		world_fail(PROMISE_ARRIVES, "the last change has not arrived; %s reports %s", machine->label,
-		           machine->report_text);
+		           machine->entries->report_text);
 }
 
 static void story_run_flaky(void)

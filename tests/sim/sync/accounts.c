@@ -158,7 +158,7 @@ void accounts_delete_unpublished(struct machine *machine)
 		const char *name = FORMAT("/%s:group", people[at]);
 		const char *hold = FORMAT("[%s in " GROUP ": its ID is already used", people[at]);
 		const struct file local = view_get(checker_view(machine), name);
-		if (strstr(machine->report_text, hold) != NULL && local.mode != 0 &&
+		if (strstr(machine->entries->report_text, hold) != NULL && local.mode != 0 &&
 		    local.hash != view_get(checker_cluster_view(machine), name).hash)
 			delete_user(machine, people[at]);
 	}

@@ -11,7 +11,7 @@ enum { ADVICE_UNNAMED_UID = 4711 };
 
 void advice_count(const struct machine *machine)
 {
-	const Etcfs__Control__Followed *report = machine->report;
+	const Etcfs__Control__Followed *report = machine->entries->report;
 	const char *group = machine->node == NODE_OBSERVER ? "advice on an observer"
 	                    : machine->is_receive_only     ? "advice on a receiving member"
 	                                                   : "advice on a member";

@@ -146,6 +146,9 @@ WRAP(int, open64, const char *path, int flags, ...)
 	va_start(arguments, flags);
 	mode_t mode = (flags & O_CREAT) != 0 ? va_arg(arguments, mode_t) : 0;
 	va_end(arguments);
+	/* A single entry has nobody to take turns with. Further effects would change the seeds in bugs.sh. */
+	if (!world.setup.has_entries && strcmp(path, INSTALLATIONS_FILE) == 0)
+		return fail(ENOENT);
 	return wrap_openat64(AT_FDCWD, path, flags, mode);
 }
 
@@ -225,7 +228,8 @@ WRAP(int, flock, int fd, int operation)
 			return fail(EWOULDBLOCK);
 		process_wait_for_lock(file->inode);
 	}
-	file->inode->flock_holder = operation != LOCK_UN ? file : NULL;
+	if (operation != LOCK_UN || file->inode->flock_holder == file)
+		file->inode->flock_holder = operation != LOCK_UN ? file : NULL;
 	return 0;
 }
 

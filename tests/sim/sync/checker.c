@@ -44,7 +44,7 @@ struct view checker_differences(const struct machine *machine)
 
 bool checker_is_level(const struct machine *machine)
 {
-	return machine->report->state == ETCFS__CONTROL__FOLLOWED_STATE__done &&
+	return machine->entries->report->state == ETCFS__CONTROL__FOLLOWED_STATE__done &&
 	       checker_differences(machine).count == 0;
 }
 
@@ -168,7 +168,7 @@ static void except_earlier_content(const struct machine *machine, struct file ol
 	for (EACH_NOTE(note))
 		if (note_is(note, NOTE_HAD, machine, any_version(new.name)) && file_has_content_of(new, note->file) &&
 		    !file_has_content_of(new, old))
-			checker_excuse(EXCUSES_HOLDS, machine, machine->worker != NULL ? new.name : ALL_FILES,
+			checker_excuse(EXCUSES_HOLDS, machine, machine->entries->worker != NULL ? new.name : ALL_FILES,
 			               "earlier-content");
 }
 
@@ -179,7 +179,7 @@ static void checker_note_edit(struct machine *machine, struct file old, struct f
 	bool is_return = new.mode != 0 && note_was_made(NOTE_HAD, machine, new); /* it may look like a restore */
 	/* The running round may be installing this very version, and then both sides have made the same edit. */
 	bool is_arriving = new.mode != 0 && !is_return &&note_was_made(NOTE_PUBLISHED, NULL, new) &&
-	                   machine->worker != NULL && !machine->worker->is_idle;
+	                   machine->entries->worker != NULL && !machine->entries->worker->is_idle;
 	except_hidden_accident(machine);
 	except_emptied_hosts(machine, old, new);
 	except_earlier_content(machine, old, new);
@@ -229,7 +229,7 @@ static void except_rewritten_restore(const struct machine *machine, struct file 
 static struct file checker_known_version(const struct machine *machine, struct file local)
 {
 	bool is_unseen = note_find_open(NOTE_EDIT, machine, local) != NULL &&
-	                 machine->report->state == ETCFS__CONTROL__FOLLOWED_STATE__done;
+	                 machine->entries->report->state == ETCFS__CONTROL__FOLLOWED_STATE__done;
 	return is_unseen ? view_get(checker_cluster_view(machine), local.name) : local;
 }
 

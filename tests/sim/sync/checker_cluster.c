@@ -174,8 +174,9 @@ void checker_see_restore(struct view old_keys)
 		for (EACH_FILE(file, changes)) {
 			const struct file local = view_get(checker_view(machine), file->name);
 			/* Another machine's change that is still being tested here can be reverted without a copy. */
-			bool except_tested = strstr(machine->report_text, "a change is being tested") != NULL &&
-			                     !note_was_made(NOTE_EDIT, machine, local);
+			bool except_tested =
+			    strstr(machine->entries->report_text, "a change is being tested") != NULL &&
+			    !note_was_made(NOTE_EDIT, machine, local);
 			notes_close(NOTE_EDIT, machine, *file);
 			if (!except_tested && local.hash == view_get(old, file->name).hash &&
 			    strstr(local.content, LINE_HARMFUL) == NULL && !except_older_copy(machine, local, *file))

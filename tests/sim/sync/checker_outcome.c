@@ -23,7 +23,7 @@ static const char *report_find_hold(const Etcfs__Control__Followed *report, cons
 
 static void checker_judge_report(const struct machine *machine)
 {
-	const Etcfs__Control__Followed *report = machine->report;
+	const Etcfs__Control__Followed *report = machine->entries->report;
 	const struct view differences = checker_differences(machine);
 	for (EACH_FILE(file, differences)) {
 		bool is_directory = file->name[0] != '\0' && file->name[strlen(file->name) - 1] == '/';
@@ -32,7 +32,7 @@ static void checker_judge_report(const struct machine *machine)
 		                 (report->held != 0 && (is_directory || world_is(SHAPE_USERS)));
 		if (report->state == ETCFS__CONTROL__FOLLOWED_STATE__done || !has_cause)
 			world_fail(PROMISE_NEVER_SILENT, "%s differs in %s, but reports %s", machine->label,
-			           view_path(file->name), machine->report_text);
+			           view_path(file->name), machine->entries->report_text);
 	}
 }
 
@@ -45,12 +45,12 @@ static bool except_missed_event(void)
 void checker_see_report(struct machine *machine)
 {
 	struct seen *seen = seen_of(machine);
-	bool is_done = machine->report->state == ETCFS__CONTROL__FOLLOWED_STATE__done;
+	bool is_done = machine->entries->report->state == ETCFS__CONTROL__FOLLOWED_STATE__done;
 	seen->displaced = (struct file){0};
 	if (is_done && seen->owed_names != NULL)
 		world_fail(PROMISE_OWN_VALUES, "%s had the names '%s', and now has '%s'", machine->label,
 		           seen->owed_names, seen->names);
-	if (machine->report->kept != 0)
+	if (machine->entries->report->kept != 0)
 		checker_see_consent(machine, "");
 	if (is_done && seen->owes_reload && machine->command == NULL && !except_missed_event() &&
 	    world.now_ns > world.changed_ns + SECONDS)
@@ -61,7 +61,7 @@ void checker_see_report(struct machine *machine)
 		if (is_done && note->is_open && note->kind == NOTE_GRANTED && note->machine == machine)
 			note->is_open =
 			    !file_has_grant(view_get(checker_cluster_view(machine), note->file.name), note->text);
-	if (is_done || (machine->report->held != 0 && machine->report->reason[0] == '\0')) {
+	if (is_done || (machine->entries->report->held != 0 && machine->entries->report->reason[0] == '\0')) {
 		seen->is_booting = false;
 		seen->unjudged = NULL;
 	}
@@ -77,7 +77,7 @@ void checker_see_command(const struct process *process, enum cli_exit status)
 {
 	struct machine *machine = process->machine;
 	checker_see_sync(process);
-	if (process->intent == INTENT_ACK || (process->intent == INTENT_ADD && machine->worker == NULL))
+	if (process->intent == INTENT_ACK || (process->intent == INTENT_ADD && machine->entries->worker == NULL))
 		checker_see_consent(machine, process->chosen);
 	if (process->command == &cmd_sync && strncmp(machine->output, "same ", strlen("same ")) == 0 &&
 	    checker_differences(machine).count != 0)
@@ -138,7 +138,7 @@ static void checker_settle_edit(struct note *edit)
 	    !(apart != NULL && tree_has_content(apart, file.content)))
 		world_fail(PROMISE_NOTHING_LOST, "an edit of %s on %s is gone: %s", view_path(file.name),
 		           machine->label, file.content);
-	if (!edit->is_reported && report_find_hold(machine->report, file.name)[0] == '\0')
+	if (!edit->is_reported && report_find_hold(machine->entries->report, file.name)[0] == '\0')
 		world_fail(PROMISE_NOTHING_LOST, "an edit of %s on %s was replaced without a report: %s",
 		           view_path(file.name), machine->label, file.content);
 }
@@ -147,7 +147,7 @@ static void checker_settle_edit(struct note *edit)
 static bool except_paused(const struct machine *machine, struct file local, struct file wanted)
 {
 	const struct note *accident = note_find_open(NOTE_ACCIDENT, machine, local);
-	if (!machine->synced.is_paused)
+	if (!machine->entries->synced.is_paused)
 		return false;
 	if (accident != NULL && strcmp(accident->text, ACCIDENT_RESTORE) == 0)
 		return false;
@@ -173,7 +173,7 @@ static bool except_moved_rule(const struct machine *machine, const struct note *
 {
 	const struct view differences = checker_differences(machine);
 	for (EACH_FILE(file, differences))
-		if (world_is(SHAPE_SUDOERS) && report_find_hold(machine->report, file->name)[0] != '\0' &&
+		if (world_is(SHAPE_SUDOERS) && report_find_hold(machine->entries->report, file->name)[0] != '\0' &&
 		    file_has_grant(view_get(checker_cluster_view(machine), file->name), revoked->text))
 			return true;
 	return false;
@@ -184,24 +184,24 @@ static bool except_last_administrator(const struct machine *machine, const char 
 {
 	const struct view files = checker_view(machine);
 	const char *membership = FORMAT("%.*s:member:sudo", (int)strcspn(name, ":"), name);
-	bool is_last = machine->report->held > machine->report->n_files;
+	bool is_last = machine->entries->report->held > machine->entries->report->n_files;
 	for (EACH_FILE(file, files))
 		is_last &= strstr(file->name, ":member:sudo") == NULL || strcmp(file->name, membership) == 0;
 	return view_get(files, membership).mode != 0 &&
-	       (is_last || strstr(machine->report_text, "without an administrator") != NULL);
+	       (is_last || strstr(machine->entries->report_text, "without an administrator") != NULL);
 }
 
 static bool except_revocation(const struct machine *machine, const struct note *revoked)
 {
 	const struct file local = view_get(checker_view(machine), revoked->file.name);
 	const struct file wanted = view_get(checker_cluster_view(machine), revoked->file.name);
-	bool is_held = report_find_hold(machine->report, local.name)[0] != '\0';
+	bool is_held = report_find_hold(machine->entries->report, local.name)[0] != '\0';
 	/* "Access files": a file stays on hold if it differs from a restored cluster, or if all files were deleted. */
 	bool except_restored_cluster =
-	    was_restored && is_held && strstr(machine->report_text, "cluster was restored") != NULL;
-	bool except_all_deleted = is_held && strstr(machine->report_text, "files were removed") != NULL;
+	    was_restored && is_held && strstr(machine->entries->report_text, "cluster was restored") != NULL;
+	bool except_all_deleted = is_held && strstr(machine->entries->report_text, "files were removed") != NULL;
 	/* "How sync handles changes to access": these conflicts are held on request. */
-	bool except_on_conflict_hold = is_held && machine->synced.on_conflict == SYNCED_CONFLICT_HOLD;
+	bool except_on_conflict_hold = is_held && machine->entries->synced.on_conflict == SYNCED_CONFLICT_HOLD;
 	return excuses_count("access granted again", machine_has_granted(machine, revoked)) ||
 	       excuses_count("access of a locked account", except_locked_account(machine, local.name)) ||
 	       excuses_count("access after restore-cluster", except_restored_cluster) ||
@@ -217,14 +217,15 @@ static void checker_settle_revocation(const struct machine *machine, const struc
 	if (file_has_grant(view_get(checker_view(machine), revoked->file.name), revoked->text) &&
 	    !except_revocation(machine, revoked))
 		world_fail(PROMISE_REVOCATIONS_ARRIVE, "%s still has in %s the revoked line %s, and reports %s",
-		           machine->label, view_path(revoked->file.name), revoked->text, machine->report_text);
+		           machine->label, view_path(revoked->file.name), revoked->text, machine->entries->report_text);
 }
 
 /* A local edit stays in place while it is held, which checker_settle_difference() judges. */
 static void checker_settle_harm(const struct machine *machine, struct file file)
 {
-	bool is_own = file.hash != view_get(checker_cluster_view(machine), file.name).hash &&
-	              (report_find_hold(machine->report, file.name)[0] != '\0' || machine->synced.is_paused);
+	bool is_own =
+	    file.hash != view_get(checker_cluster_view(machine), file.name).hash &&
+	    (report_find_hold(machine->entries->report, file.name)[0] != '\0' || machine->entries->synced.is_paused);
 	if (strstr(file.content, LINE_HARMFUL) != NULL && !excuses_count("harm in a held file", is_own) &&
 	    !excuses_cover(EXCUSES_HARM, machine, file.name))
 		world_fail(PROMISE_ONLY_CHECKED, "%s has kept a change of %s that fails its test", machine->label,
@@ -243,14 +244,14 @@ static bool except_content(const struct machine *machine, const char *name)
 /* Changes pass a check or a test together, so such a hold can be the fault of another file. */
 static void checker_settle_difference(const struct machine *machine, const char *name)
 {
-	const char *hold = report_find_hold(machine->report, name);
+	const char *hold = report_find_hold(machine->entries->report, name);
 	bool is_joint = strstr(hold, "check") != NULL || strstr(hold, "the test") != NULL ||
 	                strstr(hold, "parent directory is on hold") != NULL ||
 	                (hold[0] == '\0' && (world.setup.has_check || world.setup.has_test));
 	if (!excuses_cover(EXCUSES_HOLDS, machine, name) && !except_content(machine, name) &&
 	    !(is_joint && excuses_cover(EXCUSES_HOLDS, machine, ALL_FILES)))
 		world_fail(PROMISE_NO_UNDESERVED_HOLD, "nothing has gone wrong with %s, but %s reports %s",
-		           view_path(name), machine->label, machine->report_text);
+		           view_path(name), machine->label, machine->entries->report_text);
 }
 
 static void checker_settle_machine(const struct machine *machine)
@@ -264,10 +265,10 @@ static void checker_settle_machine(const struct machine *machine)
 		checker_settle_harm(machine, *file);
 	for (EACH_FILE(file, differences))
 		checker_settle_difference(machine, file->name);
-	if (differences.count == 0 && (!checker_is_level(machine) || machine->report->kept != 0) &&
+	if (differences.count == 0 && (!checker_is_level(machine) || machine->entries->report->kept != 0) &&
 	    !excuses_cover(EXCUSES_HOLDS, machine, ALL_FILES))
 		world_fail(PROMISE_NO_UNDESERVED_HOLD, "nothing has gone wrong, but %s reports %s", machine->label,
-		           machine->report_text);
+		           machine->entries->report_text);
 	excuses_end_machine();
 }
 
@@ -275,15 +276,16 @@ bool checker_settle(void)
 {
 	bool agree = true;
 	for (EACH_NOTE(note))
-		if (note->is_open && note->kind == NOTE_EDIT && note->machine->worker != NULL)
+		if (note->is_open && note->kind == NOTE_EDIT && note->machine->entries->worker != NULL)
 			checker_settle_edit(note);
 
 	for (EACH_MACHINE(machine)) {
-		if (machine->worker != NULL)
+		if (machine->entries->worker != NULL)
 			checker_settle_machine(machine);
-		agree &= checker_is_level(machine) && machine->report->kept == 0 && !machine->synced.is_paused &&
-		         !machine->has_broken_check && !machine->has_old_parser && !machine->generates &&
-		         !machine->has_loaded_harm && !view_mentions(checker_view(machine), LINE_HARMFUL) &&
+		agree &= checker_is_level(machine) && machine->entries->report->kept == 0 &&
+		         !machine->entries->synced.is_paused && !machine->has_broken_check &&
+		         !machine->has_old_parser && !machine->generates && !machine->has_loaded_harm &&
+		         !view_mentions(checker_view(machine), LINE_HARMFUL) &&
 		         service_judge(machine, checker_view(machine))[0] == '\0';
 	}
 	for (EACH_NOTE(note))

@@ -39,7 +39,7 @@ static bool fault_crash(struct machine *machine)
 {
 	if (!machine->serves)
 		return false;
-	if (machine->command != NULL || machine->worker == NULL)
+	if (machine->command != NULL || machine->entries->worker == NULL)
 		checker_excuse(EXCUSES_HOLDS, machine, ALL_FILES, "interrupted-command");
 	machine_kill_service(machine);
 	timer_set(SECONDS, machine_start_service, machine);
@@ -174,7 +174,8 @@ static bool fault_read_only(struct machine *machine)
 	if (!is_calm(machine))
 		return false;
 	pick_volume(machine)->is_read_only = true;
-	machine->hides_generation |= machine->command != NULL || (machine->worker != NULL && !machine->worker->is_idle);
+	machine->hides_generation |=
+	    machine->command != NULL || (machine->entries->worker != NULL && !machine->entries->worker->is_idle);
 	return lasts(disk_recovers, machine);
 }
 
@@ -188,7 +189,8 @@ static void mount_returns(struct machine *machine)
 
 static bool fault_unmount(struct machine *machine)
 {
-	if (!is_calm(machine) || machine->command != NULL || machine->worker == NULL || !machine->worker->is_idle)
+	if (!is_calm(machine) || machine->command != NULL || machine->entries->worker == NULL ||
+	    !machine->entries->worker->is_idle)
 		return false;
 	machine->is_unmounted = true;
 	disk_unmount(&machine->disk, DATA_MOUNT);
@@ -314,13 +316,13 @@ static bool fault_restore(struct machine *machine)
 {
 	static const char *const tables[] = {"/etc/passwd",  "/etc/shadow",  "/etc/group",  "/etc/gshadow",
 	                                     "/etc/passwd-", "/etc/shadow-", "/etc/group-", "/etc/gshadow-"};
-	if (!is_calm(machine) || machine->backup == NULL || machine->worker == NULL || !processes_are_idle())
+	if (!is_calm(machine) || machine->backup == NULL || machine->entries->worker == NULL || !processes_are_idle())
 		return false;
 	if (world_one_in(2)) {
 		machine_kill_service(machine);
 		timer_set(SECONDS, machine_start_service, machine);
 	}
-	const char *entry = FORMAT(SYNCED_DIRECTORY "/%s", machine->synced.file);
+	const char *entry = FORMAT(SYNCED_DIRECTORY "/%s", machine->entries->synced.file);
 	inode_change(disk_find(&machine->disk, entry))->mtime_ns = disk_find(machine->backup, entry)->now.mtime_ns;
 	restore_tree(machine, "/etc/machine-id");
 	for (size_t at = 0; at < (world_is(SHAPE_USERS) ? COUNT_OF(tables) : 1); at++)
@@ -373,7 +375,7 @@ static bool fault_google(struct machine *machine)
 /* The machine is replaced by one that boots from an image of the first machine's disk. */
 static bool fault_clone(struct machine *machine)
 {
-	if (machine == machines || !is_calm(machine) || !is_calm(machines) || machines->worker == NULL ||
+	if (machine == machines || !is_calm(machine) || !is_calm(machines) || machines->entries->worker == NULL ||
 	    machines->command != NULL)
 		return false;
 	machine_halt(machine);
@@ -505,12 +507,12 @@ static bool command_pull(struct machine *machine)
 
 static bool command_pause(struct machine *machine)
 {
-	return machine_run(machine, machine->synced.is_paused ? "resume" : "pause", NULL);
+	return machine_run(machine, machine->entries->synced.is_paused ? "resume" : "pause", NULL);
 }
 
 static bool command_ack(struct machine *machine)
 {
-	return machine->report->kept != 0 && machine_run(machine, "ack", NULL);
+	return machine->entries->report->kept != 0 && machine_run(machine, "ack", NULL);
 }
 
 static bool command_look(struct machine *machine)
@@ -520,7 +522,7 @@ static bool command_look(struct machine *machine)
 
 static bool command_add(struct machine *machine)
 {
-	return machine->worker != NULL && machine_run(machine, "add", NULL);
+	return machine->entries->worker != NULL && machine_run(machine, "add", NULL);
 }
 
 static bool command_remove(struct machine *machine)

@@ -55,14 +55,26 @@ void machine_install(struct machine *machine, const char *label)
 
 /* ---- the supervisor ---- */
 
+static void entry_notify(struct entry *entry, const char *name)
+{
+	if (entry->notice.due_ns == 0)
+		entry->notice.due_ns = world.now_ns + world_between_ms(1, 10);
+	if (name == NULL || entry->notice.count == NOTICE_NAMES_MAX)
+		entry->notice.is_all = true;
+	else
+		entry->notice.names[entry->notice.count++] = (char *)name;
+}
+
 void machine_notify(struct machine *machine, const char *name)
 {
-	if (machine->notice.due_ns == 0)
-		machine->notice.due_ns = world.now_ns + world_between_ms(1, 10);
-	if (name == NULL || machine->notice.count == NOTICE_NAMES_MAX)
-		machine->notice.is_all = true;
-	else
-		machine->notice.names[machine->notice.count++] = (char *)name;
+	if (machine->entries->synced.path == NULL)
+		entry_notify(machine->entries, name);
+	for (EACH_ENTRY(entry, machine)) {
+		const char *top = synced_rest(world.setup.key, entry->synced.key) ?: "";
+		const char *rest = name != NULL && top[0] != '\0' ? synced_rest(top, name) : name;
+		if (name == NULL || (rest != NULL && parts_have(&entry->synced, rest)))
+			entry_notify(entry, rest);
+	}
 }
 
 static void machine_work(struct process *process)
@@ -71,10 +83,17 @@ static void machine_work(struct process *process)
 	worker_run(&invocation, &process->synced, FD_CHANNEL);
 }
 
-static void machine_forget_report(struct machine *machine)
+static void entry_forget_worker(struct entry *entry)
 {
-	machine->report = &report_unknown;
-	machine->report_text = "";
+	entry->worker = NULL;
+	entry->report = &report_unknown;
+	entry->report_text = "";
+}
+
+static void machine_forget_workers(struct machine *machine)
+{
+	for (size_t at = 0; at < ENTRIES_MAX; at++)
+		entry_forget_worker(&machine->entries[at]);
 }
 
 /* As in serve.c, a worker whose options have changed is replaced, and notices that when its channel is closed. */
@@ -85,15 +104,19 @@ static void machine_read_list(struct machine *machine)
 	if (!machine->serves)
 		return;
 	process_borrow(machine);
-	check(synced_read(&world.arena, &list, &problem) == ERR_OK);
+	check(synced_read_entries(&world.arena, &list, &problem) == ERR_OK && list.count <= ENTRIES_MAX);
 	process_borrow(NULL);
-	machine->synced = list.count != 0 ? list.all[0] : (struct synced){0};
-	if (machine->worker == NULL || list.count == 0 || !synced_equal(&machine->worker->synced, &machine->synced)) {
-		machine_forget_report(machine);
-		machine->worker = list.count != 0 ? process_start(machine, machine_work) : NULL;
+	for (size_t at = 0; at < ENTRIES_MAX; at++) {
+		struct entry *entry = &machine->entries[at];
+		entry->synced = at < list.count ? list.all[at] : (struct synced){0};
+		if (entry->worker == NULL || at >= list.count || !synced_equal(&entry->worker->synced, &entry->synced))
+			entry_forget_worker(entry);
+		if (at >= list.count)
+			continue;
+		entry->worker = entry->worker ?: process_start(machine, machine_work);
+		entry->worker->entry = entry;
+		entry->worker->synced = entry->synced;
 	}
-	if (machine->worker != NULL)
-		machine->worker->synced = machine->synced;
 	machine_notify(machine, NULL);
 }
 
@@ -113,8 +136,7 @@ void machine_stop_service(struct machine *machine)
 	if (machine->serves)
 		disk_find(&machine->disk, SERVE_LOCK)->record_holder = NULL;
 	machine->serves = false;
-	machine->worker = NULL;
-	machine_forget_report(machine);
+	machine_forget_workers(machine);
 }
 
 void machine_kill_service(struct machine *machine)
@@ -144,7 +166,7 @@ void machine_boot(struct machine *machine)
 	machine->scripted = (struct file){0};
 	disk_write(&machine->disk, "/proc/sys/kernel/random/boot_id", FORMAT("%036u\n", ++world.serial), 0444);
 	disk_write_back(&machine->disk);
-	machine_forget_report(machine);
+	machine_forget_workers(machine);
 	checker_see_boot(machine);
 	service_load(machine);
 }
@@ -153,23 +175,25 @@ WRAP(enum err, channel_receive, int socket, const ProtobufCMessageDescriptor *ty
      const Sync__Notice **ret_notice)
 {
 	struct machine *machine = current->machine;
-	if (machine->worker != current)
+	struct entry *entry = current->entry;
+	if (!process_has_channel(current))
 		return ERR_STOPPED;
-	if (machine->notice.due_ns == 0 || machine->notice.due_ns > world.now_ns)
+	if (entry->notice.due_ns == 0 || entry->notice.due_ns > world.now_ns)
 		return ERR_BUSY;
 	const Etcfs__Control__Acceptance acceptance = {.base = PROTO_BASE(etcfs__control__acceptance),
-	                                               .ids = &machine->notice.accepted_id,
-	                                               .n_ids = machine->notice.accepted_id != 0};
+	                                               .ids = &entry->notice.accepted_id,
+	                                               .n_ids = entry->notice.accepted_id != 0};
 	const Sync__Notice notice = {.base = PROTO_BASE(sync__notice),
 	                             .has_watch = !machine->lacks_node,
 	                             .revision = machine_is_online(machine) ? node_revision() : 0,
-	                             .names = machine->notice.names,
-	                             .n_names = machine->notice.count,
-	                             .is_all = machine->notice.is_all,
+	                             .names = entry->notice.names,
+	                             .n_names = entry->notice.count,
+	                             .is_all = entry->notice.is_all,
+	                             .retry = entry->notice.retries,
 	                             .question = machine->question,
 	                             .acceptance = proto_data(control_pack(&acceptance.base, arena))};
 	*ret_notice = control_copy(&notice.base, arena);
-	memset(&machine->notice, 0, sizeof machine->notice);
+	memset(&entry->notice, 0, sizeof entry->notice);
 	return ERR_OK;
 }
 
@@ -190,16 +214,17 @@ WRAP(enum err, channel_send, int socket, const Sync__Progress *progress)
 {
 	AUTO_ARENA struct arena arena = {0};
 	struct machine *machine = current->machine;
+	struct entry *entry = current->entry;
 	ProtobufCMessage *message;
-	if (machine->worker != current || progress->followed.len == 0)
-		return machine->worker == current ? ERR_OK : ERR_STOPPED;
+	if (!process_has_channel(current) || progress->followed.len == 0)
+		return process_has_channel(current) ? ERR_OK : ERR_STOPPED;
 	checker_see_sync(current);
 	check(control_unpack(&etcfs__control__followed__descriptor, proto_bytes(progress->followed), &world.arena,
 	                     &message) == ERR_OK);
-	const Etcfs__Control__Followed *report = machine->report = (const Etcfs__Control__Followed *)message;
+	const Etcfs__Control__Followed *report = entry->report = (const Etcfs__Control__Followed *)message;
 	const char *text = report_format(report, &arena);
-	if (strcmp(text, machine->report_text) != 0) {
-		machine->report_text = FORMAT("%s", text);
+	if (strcmp(text, entry->report_text) != 0) {
+		entry->report_text = FORMAT("%s", text);
 		world.changed_ns = world.now_ns;
 		world_show(machine->label, "reports %s", text);
 		for (size_t at = 0; at < report->n_files; at++)
@@ -207,6 +232,12 @@ WRAP(enum err, channel_send, int socket, const Sync__Progress *progress)
 		if (report->reason[0] != '\0')
 			world_count("reason", strstr(report->reason, ": it") != NULL ? strchr(report->reason, ':') + 1
 			                                                             : report->reason);
+	}
+	for (EACH_ENTRY(other, machine)) {
+		if (other != entry && progress->has_changed) {
+			other->notice.retries = true;
+			other->notice.due_ns = other->notice.due_ns ?: world.now_ns + MS;
+		}
 	}
 	checker_see_report(machine);
 	return ERR_OK;
@@ -257,7 +288,7 @@ static void machine_add_options(const struct machine *machine, struct invocation
 /* The list is another machine's, as from `etcfs sync export`. */
 static void machine_write_list(struct machine *machine, struct invocation *invocation)
 {
-	struct synced synced = machines[0].synced;
+	struct synced synced = machines->entries->synced;
 	synced.is_receive_only = machine->is_receive_only && machine->node == NODE_MEMBER;
 	disk_write(&machine->disk, IMPORT_LIST, synced_export(&(struct synced_list){&synced, 1}, &world.arena), 0600);
 	invocation->users = false;
@@ -265,9 +296,20 @@ static void machine_write_list(struct machine *machine, struct invocation *invoc
 	invocation->argument_count = 1;
 }
 
-bool machine_run(struct machine *machine, const char *word, const char *name)
+struct invocation *machine_start_command(struct machine *machine, const struct command *command, enum intent intent)
 {
 	static struct invocation invocations[MACHINES_MAX];
+	struct process *process = machine->command = process_start(machine, machine_run_command);
+	process->invocation = &invocations[machine - machines];
+	*process->invocation = (struct invocation){.data_directory = "/var/lib/etcfs", .yes = true};
+	process->command = command;
+	process->intent = intent;
+	process->chosen = machine->output = "";
+	return process->invocation;
+}
+
+bool machine_run(struct machine *machine, const char *word, const char *name)
+{
 	static const struct {
 		const char *word;
 		const struct command *declared;
@@ -282,23 +324,19 @@ bool machine_run(struct machine *machine, const char *word, const char *name)
 		return false;
 	while (strcmp(commands[at].word, word) != 0)
 		check(++at < COUNT_OF(commands));
-	struct process *process = machine->command = process_start(machine, machine_run_command);
-	struct invocation *invocation = process->invocation = &invocations[machine - machines];
-	*invocation =
-	    (struct invocation){.data_directory = "/var/lib/etcfs", .yes = true, .users = world_is(SHAPE_USERS)};
+	struct invocation *invocation = machine_start_command(machine, commands[at].declared, commands[at].intent);
+	struct process *process = machine->command;
+	invocation->users = world_is(SHAPE_USERS);
 	if (invocation->users && name != NULL)
 		name = FORMAT("%.*s", (int)strcspn(name, ":"), name);
 	if (!invocation->users || name != NULL)
 		invocation->arguments[invocation->argument_count++] =
 		    invocation->users ? name + 1 : view_path(name ?: "");
-	process->command = commands[at].declared;
-	process->intent = commands[at].intent;
 	process->chosen = name ?: "";
 	if (process->command == &cmd_sync_add)
 		machine_add_options(machine, invocation);
 	if (process->command == &cmd_sync_import)
 		machine_write_list(machine, invocation);
-	machine->output = "";
 	world_trace(machine->label, "$ etcfs sync %s %s", word, invocation->arguments[0] ?: "");
 	world_count("command", word);
 	return true;

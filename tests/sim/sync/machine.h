@@ -1,17 +1,32 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A machine: its disk, its processes, its faults, and the part of the sync service that supervises the worker. */
+/* A machine: its disk, its processes, its faults, and the part of the sync service that supervises workers. */
 #pragma once
 
 #include "tests/sim/sync/product.h"
 #include "tests/sim/sync/view.h"
 #include "tests/sim/sync/world.h"
 
-enum { MACHINES_MAX = 1000, NOTICE_NAMES_MAX = 32 };
+enum { MACHINES_MAX = 1000, NOTICE_NAMES_MAX = 32, ENTRIES_MAX = 4 };
 #define ACCIDENT_LATE_SCRIPT "late boot script"
 #define DATA_MOUNT "/srv"
 
 /* What a command is allowed to do that the service is not. */
 enum intent { INTENT_NONE, INTENT_PUSH, INTENT_PULL, INTENT_ADD, INTENT_ACK };
+
+/* What the service keeps for one entry of the list. */
+struct entry {
+	struct synced synced; /* as the service last read it; no path: there is none */
+	struct process *worker;
+	struct {
+		int64_t due_ns; /* 0: there is no news */
+		bool is_all, retries;
+		char *names[NOTICE_NAMES_MAX];
+		size_t count;
+		uint64_t accepted_id; /* 0: none */
+	} notice;
+	const Etcfs__Control__Followed *report; /* the latest; never NULL */
+	const char *report_text;
+};
 
 struct machine {
 	const char *label;
@@ -21,19 +36,10 @@ struct machine {
 	struct file scripted; /* what a late boot script has written; no name: nothing */
 	unsigned host;        /* the two digits that end its name and its address */
 	enum { NODE_MEMBER, NODE_READ_ONLY, NODE_OBSERVER } node;
-	struct synced synced; /* its entry in the list, as the service last read it; no path: there is none */
-	struct process *worker, *command;
+	struct entry entries[ENTRIES_MAX]; /* Only tests/sim/entries/ has more than the first. */
+	struct process *command;
 	const char *output; /* of the last command */
-	struct {
-		int64_t due_ns; /* 0: there is no news */
-		bool is_all;
-		char *names[NOTICE_NAMES_MAX];
-		size_t count;
-		uint64_t accepted_id; /* 0: none */
-	} notice;
-	uint64_t question;                      /* the number of the last one that its node has asked */
-	const Etcfs__Control__Followed *report; /* the latest; never NULL */
-	const char *report_text;
+	uint64_t question;  /* the number of the last one that its node has asked */
 	bool is_up, serves;
 	bool is_receive_only; /* It cannot publish, because of its node or else of --receive-only. */
 	bool excludes_generated;
@@ -66,6 +72,11 @@ extern size_t machine_count;
 	(each) < machines + machine_count;                                                                             \
 	(each)++
 
+#define EACH_ENTRY(each, machine)                                                                                      \
+	struct entry *each = (machine)->entries;                                                                       \
+	(each) < (machine)->entries + ENTRIES_MAX && (each)->synced.path != NULL;                                      \
+	(each)++
+
 /* A new disk with only what every machine has. */
 void machine_install(struct machine *machine, const char *label);
 /* Gives the machine a new name and address. */
@@ -77,12 +88,14 @@ void machine_start_service(struct machine *machine);
 /* As with SIGTERM: the worker may still finish its round. */
 void machine_stop_service(struct machine *machine);
 void machine_kill_service(struct machine *machine);
-/* Tells the worker that this name has changed in the cluster. NULL: any name may have. */
+/* Tells the workers that this name below the key of the setup has changed. NULL: any name may have. */
 void machine_notify(struct machine *machine, const char *name);
 bool machine_is_online(const struct machine *machine);
 /* Whether a person can change the synced files now. */
 bool machine_is_writable(const struct machine *machine);
 
+/* Starts a command on a machine that is up and runs none. The caller fills in the arguments before any time passes. */
+struct invocation *machine_start_command(struct machine *machine, const struct command *command, enum intent intent);
 /* Starts `etcfs sync WORD`, for the file with this name, or for the whole path if that is NULL. False: the machine is
  * down, or is still running another command. */
 bool machine_run(struct machine *machine, const char *word, const char *name);

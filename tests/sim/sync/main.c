@@ -48,6 +48,13 @@ static const char *const promise_names[] = {
     [PROMISE_UNDONE] = "5 (reverts work)",
     [PROMISE_ARRIVES] = "6 (good changes arrive)",
     [PROMISE_FLAKY] = "7 (flaky tests are tolerated)",
+    [PROMISE_STAYS_VALID] = "1 (an installation keeps the files valid)",
+    [PROMISE_RELOADS_CHECKED] = "2 (only checked files are reloaded)",
+    [PROMISE_WHOLE_CHANGES] = "3 (an entry's changes stay whole)",
+    [PROMISE_VALID_ARRIVES] = "4 (valid changes arrive)",
+    [PROMISE_REVOCATIONS_FIRST] = "5 (no entry delays a revocation)",
+    [PROMISE_ONLY_PARTS] = "6 (an entry touches only its parts)",
+    [PROMISE_DONE_IS_TRUE] = "7 (done is true)",
     [PROMISE_NO_CRASH] = "0 (nothing crashes)",
 };
 

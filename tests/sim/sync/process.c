@@ -102,7 +102,8 @@ void process_kill(struct process *process)
 	for (size_t at = 0; at < PROCESS_FILES_MAX; at++)
 		if (process->files[at].inode != NULL)
 			process_close(process, &process->files[at]);
-	machine->worker = machine->worker != process ? machine->worker : NULL;
+	if (process_has_channel(process))
+		process->entry->worker = NULL;
 	machine->command = machine->command != process ? machine->command : NULL;
 	scheduler.exclusive = scheduler.exclusive != process ? scheduler.exclusive : NULL;
 	process->machine = NULL;
@@ -202,11 +203,11 @@ static int64_t process_due_ns(const struct process *process)
 	if (machine == NULL || (scheduler.exclusive != NULL && scheduler.exclusive != process))
 		return INT64_MAX;
 	if ((process->hears_files && process->watcher.size != 0) ||
-	    (process->hears_channel && machine->worker != process) ||
+	    (process->hears_channel && !process_has_channel(process)) ||
 	    (process->wanted_lock != NULL && process->wanted_lock->flock_holder == NULL))
 		due_ns = 0;
-	if (process->hears_channel && machine->notice.due_ns != 0)
-		due_ns = MIN(due_ns, machine->notice.due_ns);
+	if (process->hears_channel && process->entry->notice.due_ns != 0)
+		due_ns = MIN(due_ns, process->entry->notice.due_ns);
 	if (process->hears_files && process->probe.due_ns != 0)
 		due_ns = MIN(due_ns, process->probe.due_ns);
 	return MAX(due_ns, process->earliest_ns);

@@ -17,6 +17,7 @@ struct process {
 	void (*run)(struct process *process);
 	struct invocation *invocation;
 	struct synced synced;          /* of a worker */
+	struct entry *entry;           /* whose worker it is, or was until it was replaced; NULL: it is a command */
 	const struct command *command; /* NULL: it is a worker */
 	enum intent intent;
 	const char *chosen; /* the name that the intent applies to, with all below it */
@@ -26,6 +27,7 @@ struct process {
 		bool writes;
 	} files[PROCESS_FILES_MAX];
 	mode_t umask;
+	int64_t check_began_ns, check_ended_ns; /* of its last check */
 	struct watcher watcher;
 	struct {
 		const char *method;
@@ -48,6 +50,12 @@ struct process {
 
 /* The process on whose behalf the product's code is running. */
 extern struct process *current;
+
+/* Whether it is a worker that the service still talks to. */
+static inline bool process_has_channel(const struct process *process)
+{
+	return process->entry != NULL && process->entry->worker == process;
+}
 
 void processes_reset(void);
 struct process *process_start(struct machine *machine, void (*run)(struct process *process));

@@ -13,7 +13,14 @@ static bool service_rejects(const struct machine *machine, struct view files, co
 {
 	if (strncmp(line, LINE_NEEDS, strlen(LINE_NEEDS)) == 0)
 		return view_get(files, line + strlen(LINE_NEEDS)).mode == 0;
-	return strstr(line, LINE_BROKEN) != NULL || (machine->has_old_parser && strstr(line, LINE_NEWER) != NULL);
+	if (strncmp(line, LINE_USES, strlen(LINE_USES)) == 0)
+		return !view_mentions(files, FORMAT(LINE_DEFINES "%s\n", line + strlen(LINE_USES)));
+	size_t count = 0;
+	for (const struct file *file = files.files; strcmp(line, LINE_ONCE) == 0 && file < files.files + files.count;
+	     file++)
+		count += strstr(file->content, LINE_ONCE "\n") != NULL;
+	return count > 1 || strstr(line, LINE_BROKEN) != NULL ||
+	       (machine->has_old_parser && strstr(line, LINE_NEWER) != NULL);
 }
 
 const char *service_judge(const struct machine *machine, struct view files)
@@ -78,6 +85,7 @@ WRAP(struct shell_result, checks_run, const struct synced *synced, const struct 
 	if (!world.setup.has_check)
 		return (struct shell_result){0};
 	process_effect();
+	current->check_began_ns = world.now_ns;
 	const struct view files = service_preview(&machine->disk, preview);
 	const char *output = FORMAT("%s%s", machine->has_broken_check ? "error in a file that is not synced\n" : "",
 	                            service_judge(machine, files));
@@ -88,6 +96,7 @@ WRAP(struct shell_result, checks_run, const struct synced *synced, const struct 
 	           preview != NULL ? " in a preview" : "", output[0] != '\0' ? output : "ok");
 	struct shell_result result =
 	    service_finish(world_is(SHAPE_SUDOERS) ? "the check visudo -c" : "the check 'app -t'", output);
+	current->check_ended_ns = world.now_ns;
 	if (result.failure == NULL)
 		checker_see_passed_check(machine, files);
 	return result;

@@ -16,7 +16,7 @@ SYNC_SIM_LIBC_CALLS = \
 	pread64 read readdir64 readlink readlinkat realpath removexattr rename renameat renameat2 setmntent stat64 \
 	statfs64 statvfs64 statx symlink symlinkat syncfs syscall syslog umask unlink unlinkat utimensat write
 SYNC_SIM_LINK = $(AM_LDFLAGS) $(SYNC_SIM_PRODUCT_CALLS:%=-Wl,--wrap=%) $(SYNC_SIM_LIBC_CALLS:%=-Wl,--wrap=%)
-# The model of the machines and the cluster, which tests/sim/rollout/ uses too.
+# The model of the machines and the cluster, which tests/sim/rollout/ and tests/sim/entries/ use too.
 SYNC_SIM_SOURCES = \
 	tests/sim/stack_switch.c tests/sim/stack_switch.h \
 	tests/sim/sync/calls.c \

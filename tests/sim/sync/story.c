@@ -123,9 +123,9 @@ static int64_t story_quiet_ns(void)
 {
 	int64_t quiet_ns = 1200 * MS;
 	for (EACH_MACHINE(machine)) {
-		bool has_verdict =
-		    machine->report->state >= ETCFS__CONTROL__FOLLOWED_STATE__held || machine->synced.is_paused;
-		if (machine->worker != NULL && !checker_is_level(machine))
+		bool has_verdict = machine->entries->report->state >= ETCFS__CONTROL__FOLLOWED_STATE__held ||
+		                   machine->entries->synced.is_paused;
+		if (machine->entries->worker != NULL && !checker_is_level(machine))
 			quiet_ns = has_verdict && quiet_ns <= 6 * SECONDS ? 6 * SECONDS : 36 * SECONDS;
 	}
 	return quiet_ns;
@@ -157,19 +157,19 @@ static void story_digest_tree(const struct inode *inode, const char *name)
 
 static void story_repeat_round(struct machine *machine)
 {
-	const char *report = machine->report_text;
+	const char *report = machine->entries->report_text;
 	const struct view files = checker_view(machine);
 	int64_t revision = node_revision();
 	/* After a revert, the test is repeated until it passes. Such a result is not the work of the round. */
-	int64_t test_ends_ns = machine->worker->probe.due_ns;
+	int64_t test_ends_ns = machine->entries->worker->probe.due_ns;
 	machine_notify(machine, NULL);
 	processes_run(200 * MS);
 	if (test_ends_ns != 0 && test_ends_ns <= world.now_ns)
 		return;
 	if (revision != node_revision() || view_changes(files, checker_view(machine)).count != 0 ||
-	    strcmp(report, machine->report_text) != 0)
+	    strcmp(report, machine->entries->report_text) != 0)
 		world_fail(PROMISE_ROUNDS_AGREE, "a full round on %s has changed something; it reported %s, and now %s",
-		           machine->label, report, machine->report_text);
+		           machine->label, report, machine->entries->report_text);
 }
 
 /* True: all machines agree. The full round comes before the other checks, because a partial round that has missed a
@@ -179,7 +179,7 @@ static bool story_settle(void)
 	story_wait();
 	world_trace("story", "everything is at rest");
 	struct machine *machine = &machines[world_below((unsigned)machine_count)];
-	if (machine->worker != NULL && machine->next_command_ns == 0)
+	if (machine->entries->worker != NULL && machine->next_command_ns == 0)
 		story_repeat_round(machine);
 	return checker_settle();
 }
@@ -203,13 +203,15 @@ static void story_fix_causes(void)
 			events_expect_retry();
 		machine->has_broken_check = machine->has_old_parser = machine->loses_answer = false;
 		machine->next_command_ns = 0;
-		if (strstr(machine->report_text, "create the missing account") != NULL) {
+		if (strstr(machine->entries->report_text, "create the missing account") != NULL) {
 			accounts_add_system_user(machine, "db");
 			events_expect_retry();
 		}
-		if (strstr(machine->report_text, "change one of the IDs, or delete one of the accounts") != NULL)
+		if (strstr(machine->entries->report_text, "change one of the IDs, or delete one of the accounts") !=
+		    NULL)
 			accounts_delete_unpublished(machine);
-		if (strcmp(machine->report->cause, "reload-postponed") == 0 && machine->report->n_files == 0)
+		if (strcmp(machine->entries->report->cause, "reload-postponed") == 0 &&
+		    machine->entries->report->n_files == 0)
 			story_fix_local_files(machine);
 		checker_see_edit(machine);
 	}
@@ -231,12 +233,12 @@ static bool story_may_push(const struct machine *machine)
 
 static void story_accept(struct machine *machine)
 {
-	Etcfs__Control__Followed report = *machine->report;
+	Etcfs__Control__Followed report = *machine->entries->report;
 	report.path = proto_data(bytes_of_string(world.setup.path));
 	world_trace(machine->label, "$ etcfs sync accept");
 	world_count("command", "accept");
 	machine_notify(machine, NULL);
-	machine->notice.accepted_id = accept_id(&report);
+	machine->entries->notice.accepted_id = accept_id(&report);
 	checker_see_consent(machine, "");
 }
 
@@ -248,16 +250,17 @@ static void story_advise(struct machine *machine, unsigned attempt)
 		machine->generates = false;
 		story_command(machine, "add");
 	}
-	if (machine->worker == NULL)
+	if (machine->entries->worker == NULL)
 		story_command(machine, "add");
-	if (machine->synced.is_paused)
+	if (machine->entries->synced.is_paused)
 		story_command(machine, "resume");
-	else if (machine->report->preview != NULL && attempt < 2 && world_one_in(2))
+	else if (machine->entries->report->preview != NULL && attempt < 2 && world_one_in(2))
 		story_accept(machine);
-	else if (machine->report->state >= ETCFS__CONTROL__FOLLOWED_STATE__held || machine->report->n_files != 0)
+	else if (machine->entries->report->state >= ETCFS__CONTROL__FOLLOWED_STATE__held ||
+	         machine->entries->report->n_files != 0)
 		advice_choose(machine,
 		              attempt == 0 && story_may_push(machine) && world_one_in(2) ? PREFERS_PUSH : PREFERS_PULL);
-	if (machine->report->kept != 0)
+	if (machine->entries->report->kept != 0)
 		story_command(machine, "ack");
 }
 
@@ -277,7 +280,7 @@ static void story_repair(void)
 	while (machine + 1 < machines + machine_count && checker_is_level(machine))
 		machine++;
 	world_fail(PROMISE_NO_UNDESERVED_HOLD, "the advice does not help: %s reports %s", machine->label,
-	           machine->report_text);
+	           machine->entries->report_text);
 }
 
 /* The next event comes immediately, after a while, or in the middle of a round on its machine. */
@@ -373,10 +376,11 @@ static void story_provoke_hold(void)
 	checker_excuse(EXCUSES_HOLDS, ALL_MACHINES, ALL_FILES, "provocation");
 	provocation->provoke(machine);
 	story_wait();
-	const char *cause = FORMAT("%s", machine->report->n_files != 0 ? machine->report->files[0]->cause : "");
+	const char *cause =
+	    FORMAT("%s", machine->entries->report->n_files != 0 ? machine->entries->report->files[0]->cause : "");
 	if (cause[0] == '\0')
 		world_fail(PROMISE_NEVER_SILENT, "%s holds nothing, but reports %s", machine->label,
-		           machine->report_text);
+		           machine->entries->report_text);
 	advice_count(machine);
 	/* Such a machine has held the edit itself, which no remedy for the edit's other faults can change. */
 	bool needs_choice = strcmp(cause, "observer") == 0 || strcmp(cause, "read-only-member") == 0 ||
@@ -388,7 +392,7 @@ static void story_provoke_hold(void)
 	for (EACH_MACHINE(each))
 		if (!checker_is_level(each))
 			world_fail(PROMISE_NO_UNDESERVED_HOLD, "after the advice for %s, %s reports %s", cause,
-			           each->label, each->report_text);
+			           each->label, each->entries->report_text);
 }
 
 static void story_end(void)

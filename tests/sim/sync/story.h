@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What happens in a run. Two simulators share the model of the machines: story.c here tests the promises of sync
- * (checker.h), and tests/sim/rollout/story.c those of rollout plans. */
+/* What happens in a run. Three simulators share the model of the machines: story.c here tests the promises of sync
+ * (checker.h), tests/sim/rollout/story.c those of rollout plans, and tests/sim/entries/story.c those of entries. */
 #pragma once
 
 #include "base/bug.h"

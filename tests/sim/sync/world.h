@@ -15,7 +15,7 @@
 #define MS INT64_C(1000000)
 #define SECONDS (1000 * MS)
 
-/* They are described in checker.h, and those of rollouts in tests/sim/rollout/promises.h. */
+/* They are described in checker.h, tests/sim/rollout/promises.h and tests/sim/entries/promises.h. */
 enum promise {
 	PROMISE_NONE,
 	PROMISE_NOTHING_LOST,
@@ -33,6 +33,13 @@ enum promise {
 	PROMISE_UNDONE,
 	PROMISE_ARRIVES,
 	PROMISE_FLAKY,
+	PROMISE_STAYS_VALID,
+	PROMISE_RELOADS_CHECKED,
+	PROMISE_WHOLE_CHANGES,
+	PROMISE_VALID_ARRIVES,
+	PROMISE_REVOCATIONS_FIRST,
+	PROMISE_ONLY_PARTS,
+	PROMISE_DONE_IS_TRUE,
 	PROMISE_NO_CRASH, /* a failed check(), a signal, or a system call that the model lacks */
 };
 
@@ -58,6 +65,7 @@ struct setup {
 	const char *anchor; /* the name of a file that no deliberate edit deletes */
 	unsigned file_mode;
 	bool has_check, has_reload, has_test, has_template, is_staged;
+	bool has_entries;        /* a machine can have several, for the paths in `path` */
 	bool has_unit;           /* the reload is that of a systemd unit */
 	const char *on_conflict; /* NULL: the default */
 };
