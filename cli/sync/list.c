@@ -27,7 +27,7 @@ Etcfs__Control__SyncSettings *list_settings(const struct synced *synced, struct 
 	    .reloads = (char **)synced->reloads.words,
 	    .n_reloads = synced->reloads.count,
 	    .tests = (char **)synced->tests.words,
-	    .n_tests = synced->tests.count,
+	    .n_tests = synced_own_tests(synced).count,
 	    .test_timeout = (char *)(synced->test_timeout ?: ""),
 	    .stopped_if = (char *)(synced->stopped_if ?: ""),
 	    .staged = synced_is_staged(synced),

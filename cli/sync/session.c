@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/path.h"
 #include "cli/sync/show.h"
 #include "client/local/parts.h"
 #include "client/terminal/question.h"
@@ -86,16 +87,8 @@ void session_report_list(struct session *session)
 const char *session_path(const char *word, struct arena *arena)
 {
 	char here[PATH_MAX];
-	char *rest =
-	    arena_format(arena, "%s/%s", word[0] != '/' && getcwd(here, sizeof here) != NULL ? here : "", word);
-	char *path = arena_zero(arena, strlen(rest) + 2, 1), *end = path;
-	for (const char *name; (name = strsep(&rest, "/")) != NULL;) {
-		if (strcmp(name, "..") == 0 && end != path)
-			*(end = strrchr(path, '/')) = '\0';
-		else if (name[0] != '\0' && strcmp(name, ".") != 0 && strcmp(name, "..") != 0)
-			end = stpcpy(stpcpy(end, "/"), name);
-	}
-	return path[0] != '\0' ? path : "/";
+	const char *directory = word[0] != '/' && getcwd(here, sizeof here) != NULL ? here : "";
+	return path_clean(arena_format(arena, "%s/%s", directory, word), arena);
 }
 
 static enum cli_exit session_find(const struct session *session, const char *word, struct selection *selection)
