@@ -220,7 +220,9 @@ static void links_open_place(const struct edit_links *links, const struct edit_c
 const char *edit_links_divert(struct edit_links *links, const struct edit_copy *copy, const char *key,
                               const char *target)
 {
-	const char *behind = links_find_key(links, key, target);
+	/* Any user can create a link that is too long to divert, and it must not stop the edit of its directory. */
+	bool fits = strlen(copy->folder) + strlen(LINKS_NOWHERE) + strlen(target) < PATH_MAX;
+	const char *behind = fits ? links_find_key(links, key, target) : NULL;
 	if (behind != NULL && synced_rest(copy->key, behind) == NULL)
 		return arena_format(links->arena, "%s" LINKS_NOWHERE "%s", copy->folder, target);
 	if (behind == NULL || target[0] != '/')

@@ -64,9 +64,9 @@ static const struct known_service known_services[] = {
 };
 
 #define FOR_EACH_SERVICE(service)                                                                                      \
-	for (const struct known_service *service = known_services; service->program != NULL; service++)
+	for (const struct known_service *(service) = known_services; (service)->program != NULL; (service)++)
 #define FOR_EACH_PATTERN(pattern, service)                                                                             \
-	for (const char *const *pattern = (service)->patterns; *pattern != NULL; pattern++)
+	for (const char *const *(pattern) = (service)->patterns; *(pattern) != NULL; (pattern)++)
 
 /* ---- paths ---- */
 

@@ -269,14 +269,15 @@ static bool layer_attach_mount(struct layer *layer, const struct preview *previe
 	return inside.count == 0 || preview_show(&inside);
 }
 
-static bool layer_limit_writes(struct layer *layer)
+/* A container's security profile may forbid remounts. The check then runs with the default limit of tmpfs. */
+static void layer_limit_writes(struct layer *layer)
 {
 	struct statvfs facts;
 	if (statvfs(".", &facts) != 0)
-		return false;
+		return;
 	unsigned long long used_bytes = (unsigned long long)(facts.f_blocks - facts.f_bfree) * facts.f_frsize;
-	return mount(NULL, ".", NULL, MS_REMOUNT,
-	             arena_format(&layer->arena, "size=%llu", used_bytes + LAYER_WRITTEN_BYTES_MAX)) == 0;
+	mount(NULL, ".", NULL, MS_REMOUNT,
+	      arena_format(&layer->arena, "size=%llu", used_bytes + LAYER_WRITTEN_BYTES_MAX));
 }
 
 /* The overlay goes on top of the tmpfs that holds the layer, whatever name that has by now. */
@@ -287,8 +288,8 @@ static bool layer_mount(struct layer *layer, const struct preview *preview)
 		return false;
 	if (!layer_copy_attributes(layer, ".") || !layer_fill(layer, preview) || fchdir(top) != 0)
 		return false;
-	return layer_limit_writes(layer) &&
-	       mount("etcfs-check", ".", "overlay", 0,
+	layer_limit_writes(layer);
+	return mount("etcfs-check", ".", "overlay", 0,
 	             arena_format(&layer->arena, "lowerdir=/proc/self/fd/%d,upperdir=layer,workdir=work",
 	                          layer->below)) == 0;
 }

@@ -72,6 +72,7 @@ def _create(node):
         for file in range(FILES):
             save(tree / f"d{directory}/f{file}", _text(chance))
     save(tree / "rare", "never changed")
+    (node / "etc").mkdir()
     node.etcfs("import", "--to", "/etc", tree)
 
 

@@ -119,7 +119,7 @@ def an_edit_follows_a_link_within_the_cluster(site):
 
 def a_link_in_an_edited_directory_never_leads_to_a_live_file(site):
     links = {"absolute": "/etc/app/available/site", "relative": "../available/site", "far": "/etc/far",
-             "near": "../../far"}
+             "near": "../../far", "long": "/etc/app" + "/." * 2040}
     with site.machines(1) as (a,):
         a.sh(f"{APP}; echo one >far; " + "; ".join(f"ln -s {to} app/enabled/{name}" for name, to in links.items()))
         a.sync(f"add /etc/app {CHECK}")
