@@ -12,22 +12,37 @@
 /* A name from a path becomes part of a command that root runs, so a path with any other character gets no command. */
 #define KNOWN_NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
-/* Debian passes its drop-in directory on the command line. RHEL has no such file, and names it in dnsmasq.conf. */
+/* Debian passes its drop-in directory on the command line, and its start script runs this file with a shell. RHEL has
+ * no such file, and names the directory in dnsmasq.conf. */
 #define KNOWN_DNSMASQ                                                                                                  \
 	"CONFIG_DIR= DNSMASQ_OPTS=; test ! -f /etc/default/dnsmasq || . /etc/default/dnsmasq\n"                        \
 	"dnsmasq --test ${CONFIG_DIR:+-7 $CONFIG_DIR} $DNSMASQ_OPTS"
+
+/* A shell function that reads an EnvironmentFile= as systemd does: a value needs no quotes, and is never expanded. */
+#define KNOWN_LOAD                                                                                                     \
+	"load() {\n"                                                                                                   \
+	"  test ! -f $1 || while read line || test -n \"$line\"; do\n"                                                 \
+	"    name=${line%%=*} value=${line#*=}\n"                                                                      \
+	"    case $name in \"$line\" | '' | [0-9]* | *[!A-Za-z0-9_]*) continue ;; esac\n"                              \
+	"    while case $value in \\\"*\\\" | \\'*\\') false ;; [\\\"\\']*) read line ;; *) false ;; esac; do\n"       \
+	"      value=\"$value $line\"\n"                                                                               \
+	"    done\n"                                                                                                   \
+	"    case $value in \\\"*\\\" | \\'*\\') value=${value#?}; value=${value%?} ;; esac\n"                         \
+	"    export \"$name=$value\"\n"                                                                                \
+	"  done <$1\n"                                                                                                 \
+	"}\n"
 
 /* HAProxy has no include directive, so only its command line says which files it loads. This takes the arguments and
  * the environment from the unit, with its drop-ins. Without systemd, it assumes the unit of Debian or RHEL. */
 #define KNOWN_HAPROXY                                                                                                  \
 	"unit() { test ! -d /run/systemd/system || systemctl show --value -p $1 haproxy.service 2>/dev/null; }\n"      \
-	"set -a; CONFIG=/etc/haproxy/haproxy.cfg CFGDIR= EXTRAOPTS= OPTIONS=\n"                                        \
+	"CONFIG=/etc/haproxy/haproxy.cfg CFGDIR= EXTRAOPTS= OPTIONS=\n"                                                \
 	"test -f /etc/sysconfig/haproxy && test -d /etc/haproxy/conf.d && CFGDIR=/etc/haproxy/conf.d\n"                \
 	"eval \"export CONFIG $(unit Environment)\"\n"                                                                 \
-	"for file in /etc/default/haproxy /etc/sysconfig/haproxy; do test ! -f $file || . $file; done\n"               \
+	"load /etc/default/haproxy; load /etc/sysconfig/haproxy\n"                                                     \
 	"words=$(unit ExecStart | sed -n 's/.* argv\\[]=[^ ]*haproxy \\([^;]*\\) ;.*/\\1/p')\n"                        \
 	"test -n \"$words\" || words='-W -f $CONFIG ${CFGDIR:+-f $CFGDIR} $EXTRAOPTS $OPTIONS'\n"                      \
-	"eval \"haproxy -c $words\""
+	"eval \"haproxy -c $words\"\n"
 
 /* Where a service has two rows, the first is for Debian and Ubuntu, and the second for RHEL. */
 static const struct known_service known_services[] = {
@@ -48,7 +63,7 @@ static const struct known_service known_services[] = {
     {{"/etc/chrony", "/etc/chrony.conf"}, "chronyd", .check = "chronyd -p"},
     {{"/etc/dnsmasq.conf", "/etc/dnsmasq.d"}, "dnsmasq", "dnsmasq --test", .script = KNOWN_DNSMASQ},
     {{"/etc/dovecot"}, "doveconf", .check = "doveconf -n"},
-    {{"/etc/haproxy"}, "haproxy", "haproxy -c", .script = KNOWN_HAPROXY, .has_new_workers = true},
+    {{"/etc/haproxy"}, "haproxy", "haproxy -c", .script = KNOWN_LOAD KNOWN_HAPROXY, .has_new_workers = true},
     {{"/etc/nginx"}, "nginx", "nginx -t", .check_chowns = true, .has_new_workers = true},
     {{"/etc/php/*/fpm"}, "php-fpm{3}", .check = "php-fpm{3} -t"},
     {{"/etc/php-fpm.conf", "/etc/php-fpm.d"}, "php-fpm", .check = "php-fpm -t"},

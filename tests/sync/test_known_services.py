@@ -96,6 +96,10 @@ def haproxy_is_checked_with_the_arguments_of_its_service(site):
         for script, wanted in (
                 ("true", "-W -f /etc/haproxy/haproxy.cfg"),
                 ("touch sysconfig/haproxy", "-W -f /etc/haproxy/haproxy.cfg -f /etc/haproxy/conf.d"),
+                ("echo 'OPTIONS=-f /bare/$(false)' >sysconfig/haproxy; rmdir haproxy/conf.d",
+                 "-W -f /etc/haproxy/haproxy.cfg -f /bare/$(false)"),
+                ("printf '# comment\\nOPTIONS=\"-f /one\\n  -f /two\"\\n' >sysconfig/haproxy",
+                 "-W -f /etc/haproxy/haproxy.cfg -f /one -f /two"),
                 ("rm sysconfig/haproxy; echo 'EXTRAOPTS=\"-f /own\"' >default/haproxy",
                  "-W -f /etc/haproxy/haproxy.cfg -f /own"),
                 ("mkdir -p /run/systemd/system", "-Ws -f /etc/haproxy/main.cfg -f /etc/haproxy/more -f /own")):

@@ -355,9 +355,9 @@ def apply_refuses_to_replace_objects_of_another_type(cluster):
     sh(f"mkfifo {folder}/pipe")
     said = n1.etcfs("apply", "--to", "/way", folder, status=1)
     expect("pipe is not a regular file" in said, said)
-    for path in ("/way/../x", "/way/./x", "//way", "/way//x"):
-        said = n1.etcfs("apply", "--to", path, folder / "f", status=2)
-        expect("invalid file path" in said, said)
+    for path in ("/other/../way/x", "/way/./x", "//way/x", "/way//x"):
+        said = n1.etcfs("apply", "--dry-run", "--to", path, folder / "f")
+        expect(" /way/x\n" in said, f"{path} is cleaned: {said}")
     sh(f"rm {folder}/pipe && truncate -s 2M {folder}/large")
     said = n1.etcfs("apply", "--to", "/way", folder, status=1)
     expect("--max-file-size" in said and not os.path.exists(n1 / "way/large"), said)
