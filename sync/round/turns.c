@@ -8,6 +8,7 @@
 #include "sync/machine/installations.h"
 #include "sync/policy/outcome.h"
 #include "sync/policy/tree.h"
+#include "sync/round/phases.h"
 
 /* After so many lost turns in a row, an entry takes the turn before its check. */
 constexpr unsigned TURNS_LOSSES_MAX = 2;
@@ -83,7 +84,8 @@ struct shell_result turns_run_checks(struct round *round, const struct preview *
 	for (unsigned repeats = 0;; repeats++) {
 		uint64_t count = installations_count();
 		const struct shell_result result = checks_run(round->synced, preview, &round->arena);
-		if (!may_repeat || result.timed_out || repeats == TURNS_REPEATS_MAX || installations_count() == count)
+		if (!may_repeat || result.timed_out || repeats == TURNS_REPEATS_MAX || installations_count() == count ||
+		    commands_confirm_options(round, &(struct problem){0}) != ERR_OK)
 			return result;
 	}
 }
