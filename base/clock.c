@@ -24,6 +24,12 @@ uint64_t clock_steady_ms(void)
 	return clock_steady_ns() / CLOCK_NS_PER_MS;
 }
 
+uint64_t clock_systemd_us(void)
+{
+	struct timespec now = clock_read(CLOCK_MONOTONIC);
+	return ((uint64_t)now.tv_sec * CLOCK_NS_PER_S + (uint64_t)now.tv_nsec) / CLOCK_NS_PER_US;
+}
+
 int64_t clock_wall_ns(void)
 {
 	struct timespec now = clock_read(CLOCK_REALTIME);

@@ -46,7 +46,8 @@ bool reload_is_stopped(const struct synced *synced)
 bool reload_has_stopped_since(const struct synced *synced, int64_t changed_ns)
 {
 	AUTO_ARENA struct arena arena = {0};
-	int64_t since_us = ((int64_t)clock_steady_ns() - (clock_wall_ns() - changed_ns)) / 1000 + RELOAD_TICK_US;
+	int64_t age_us = (clock_wall_ns() - changed_ns) / (int64_t)CLOCK_NS_PER_US;
+	int64_t since_us = (int64_t)clock_systemd_us() - age_us + RELOAD_TICK_US;
 	for (size_t at = 0; at < synced->reloads.count; at++) {
 		const char *unit = job_parse(synced->reloads.words[at]).unit;
 		if (unit != NULL && unit_peek(unit, &arena).stopped_us > (uint64_t)MAX(since_us, 0))

@@ -11,7 +11,7 @@
 #include "client/reload/services.h"
 #include "client/reload/unit.h"
 
-enum { SENT_BYTES_MAX = 256, SENT_NS_PER_US = 1000 };
+enum { SENT_BYTES_MAX = 256 };
 
 static const char *sent_path(const char *unit, struct bytes path, struct arena *arena)
 {
@@ -24,7 +24,7 @@ void sent_note(const char *unit, struct bytes path, uint32_t checksum)
 	Reload__Sent sent = RELOAD__SENT__INIT;
 	uint8_t packed[SENT_BYTES_MAX];
 	sent.checksum = checksum;
-	sent.time_us = clock_steady_ns() / SENT_NS_PER_US;
+	sent.time_us = clock_systemd_us();
 	if (geteuid() != 0 || file_make_directory(SERVICES_STARTS, S_IRWXU) != ERR_OK)
 		return;
 	enum err err = file_replace(sent_path(unit, path, &arena), bytes_of(packed, reload__sent__pack(&sent, packed)),

@@ -13,7 +13,7 @@
 	"TriggeredBy,NRestarts,StateChangeTimestampMonotonic,InactiveExitTimestampMonotonic,"                          \
 	"InactiveEnterTimestampMonotonic,ControlGroup,PropagatesReloadTo,Requires,Requisite,BindsTo"
 
-enum { UNIT_US_PER_MS = 1000, UNIT_NS_PER_US = 1000, UNIT_TERMINATED_STATUS = 128 + SIGTERM };
+enum { UNIT_US_PER_MS = 1000, UNIT_TERMINATED_STATUS = 128 + SIGTERM };
 
 static const struct {
 	const char *name;
@@ -138,7 +138,7 @@ struct shell_result unit_read(const char *name, unsigned seconds, struct arena *
 	    .words = SYSTEMCTL("show", "-p", (UNIT_PROPERTIES), "--", name), .seconds = seconds, .has_answer = true};
 	const struct shell_result result = shell_run(&job, arena);
 	const char *shown = result.failure == NULL && result.answer != NULL ? result.answer : "";
-	*ret_unit = unit_parse(name, shown, clock_steady_ns() / UNIT_NS_PER_US, arena);
+	*ret_unit = unit_parse(name, shown, clock_systemd_us(), arena);
 	if (ret_unit->state == UNIT_INACTIVE && ret_unit->needs.count != 0)
 		ret_unit->lacks_dependency = unit_has_failed_need(ret_unit, seconds, arena);
 	return result;

@@ -4,8 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/file.h"
 #include "client/reload/unit.h"
 
@@ -69,8 +71,9 @@ uint64_t boot_ended_ms(void)
 	const char *state = boot_ask(SYSTEMCTL("is-system-running"), &arena);
 	if (state[0] == '\0' || strstr(state, "initializing") != NULL || strstr(state, "starting") != NULL)
 		return UINT64_MAX;
-	return strtoull(boot_ask(SYSTEMCTL("show", "--value", "-p", "FinishTimestampMonotonic"), &arena), NULL, 10) /
-	       BOOT_US_PER_MS;
+	const char *shown = boot_ask(SYSTEMCTL("show", "--value", "-p", "FinishTimestampMonotonic"), &arena);
+	uint64_t ended_us = strtoull(shown, NULL, 10), now_us = clock_systemd_us(), now_ms = clock_steady_ms();
+	return ended_us != 0 ? now_ms - MIN((now_us - MIN(ended_us, now_us)) / BOOT_US_PER_MS, now_ms) : 0;
 }
 
 bool boot_is_independent(const char *unit)

@@ -66,6 +66,7 @@ ALIAS(char *, getcwd, memcpy(path, "/", sizeof "/"), char *path)
 ALIAS(char *, __getcwd_chk, wrap_getcwd(path), char *path)
 ALIAS(int64_t, clock_wall_ns, world_wall_ns(), void)
 ALIAS(uint64_t, clock_steady_ns, (uint64_t)(world.now_ns - current->machine->booted_ns + 5 * SECONDS), void)
+ALIAS(uint64_t, clock_systemd_us, wrap_clock_steady_ns() / 1000, void)
 ALIAS(uint64_t, clock_steady_ms, wrap_clock_steady_ns() / MS, void)
 /* clang-format on */
 

@@ -2,8 +2,8 @@
 SYNC_SIM_PRODUCT_CALLS = \
 	arena_format authors_find_starter \
 	channel_receive channel_send check_failed checks_run client_close client_open_at_once \
-	client_receive client_send clock_steady_ms clock_steady_ns clock_wall_ns lines_print_difference log_error \
-	log_info log_warn machine_flushes_at_once \
+	client_receive client_send clock_steady_ms clock_steady_ns clock_systemd_us clock_wall_ns \
+	lines_print_difference log_error log_info log_warn machine_flushes_at_once \
 	probe_ensure probe_read reload_run reserve_keep reserve_release reserve_room \
 	secrets_find secrets_of_machine shell_run template_facts_checksum template_facts_read writers_new
 SYNC_SIM_LIBC_CALLS = \
