@@ -36,7 +36,9 @@ libclient_a_SOURCES = \
 	client/reload/run.c client/reload/run.h \
 	client/reload/sent.c client/reload/sent.h \
 	client/reload/services.c client/reload/services.h \
+	client/reload/ssh_socket.c client/reload/ssh_socket.h \
 	client/reload/unit.c client/reload/unit.h \
+	client/reload/workers.c client/reload/workers.h \
 	client/terminal/invocation.c client/terminal/invocation.h \
 	client/terminal/question.c client/terminal/question.h \
 	client/terminal/signals.c client/terminal/signals.h \

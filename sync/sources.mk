@@ -51,11 +51,13 @@ libsync_a_SOURCES = \
 	sync/policy/upgrade.c sync/policy/upgrade.h \
 	sync/policy/verify.c sync/policy/verify.h \
 	sync/round/accept.c sync/round/accept.h \
+	sync/round/actives.c \
 	sync/round/apply.c \
 	sync/round/commands.c \
 	sync/round/joining.c sync/round/joining.h \
 	sync/round/journal.c sync/round/journal.h \
 	sync/round/listing.c \
+	sync/round/look.c \
 	sync/round/phases.h \
 	sync/round/publish.c \
 	sync/round/report.c sync/round/report.h \

@@ -87,6 +87,7 @@ struct reload {
 	const char *const *checks;    /* ends with NULL */
 	const char *command;          /* if there is no unit */
 	struct reload_target target;  /* Its unit is NULL for a command. */
+	struct arena exited_arena;    /* of the target's list */
 	struct local_service service; /* Its name is NULL unless `etcfs service add` has set this watcher up. */
 	uint64_t spread_ms;
 	struct random random;
@@ -186,7 +187,8 @@ static void reload_find_trouble(struct reload *reload)
 		return;
 	}
 	bool may_have_failed = reload->target.unit != NULL && reload->state == WATCHER_DONE && reload->due == DUE_NEVER;
-	const char *failure = may_have_failed ? job_find_failure(reload->target.unit, &arena) : NULL;
+	const char *failure =
+	    may_have_failed ? job_look(reload->target.unit, (struct job_moment){0}, &arena).failure : NULL;
 	reload_set_trouble(reload, failure != NULL ? TROUBLE_FAILED : TROUBLE_NONE, failure);
 }
 
@@ -317,13 +319,16 @@ static void reload_note_job(struct reload *reload, const struct job_result *resu
 	static const enum watcher_state states[] = {[JOB_DONE] = WATCHER_DONE,
 	                                            [JOB_PENDING] = WATCHER_PENDING,
 	                                            [JOB_STUCK] = WATCHER_STUCK,
-	                                            [JOB_EXITED] = WATCHER_RELOAD_FAILED,
 	                                            [JOB_FAILED] = WATCHER_RELOAD_FAILED};
 	reload->state = states[result->status];
 	if (!reload_has_job(reload))
 		sent_forget(reload->target.unit, reload->path);
-	if (result->status == JOB_EXITED || result->status == JOB_DONE)
-		reload->target.request.has_exited = result->status == JOB_EXITED;
+	if (result->status == JOB_DONE) {
+		reload->target.exited = NULL;
+		arena_fini(&reload->exited_arena);
+	} else if (result->exited != NULL) {
+		unit_list_merge(&reload->target.exited, result->exited, &reload->exited_arena);
+	}
 	reload_keep_output(reload, &result->shell);
 	snprintf(reload->failure.text, sizeof reload->failure.text, "%.300s%s", result->shell.failure ?: "",
 	         reload->state == WATCHER_RELOAD_FAILED ? "; it will be repeated" : "");
@@ -687,9 +692,9 @@ static enum cli_exit reload_find_target(struct reload *reload, struct arena *are
 		return command_fail(EXIT_FAILED, "%s", reload->failure.text);
 	bool restarts = reload->service.restarts;
 	reload->checks = reload->service.checks;
-	reload->target = (struct reload_target){
-	    arena_format(arena, "%s.service", service),
-	    {restarts ? VERB_RESTART : VERB_RELOAD_OR_RESTART, .starts_failed = true, .never_restarts = !restarts}};
+	reload->target = (struct reload_target){.unit = arena_format(arena, "%s.service", service),
+	                                        .request = {restarts ? VERB_RESTART : VERB_RELOAD_OR_RESTART,
+	                                                    .starts_failed = true, .never_restarts = !restarts}};
 	return EXIT_OK;
 }
 
@@ -712,6 +717,7 @@ enum cli_exit reload_follow(const struct invocation *invocation, struct bytes pa
 		status = reload_watch(&reload, &gap);
 	reload_changes_clear(&reload.changes);
 	rewrites_fini(&reload.rewrites);
+	arena_fini(&reload.exited_arena);
 	free(reload.node);
 	followed_fini(&reload.followed);
 	return status;

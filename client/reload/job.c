@@ -3,14 +3,23 @@
 
 #include <poll.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/cgroup.h"
+#include "base/clock.h"
 #include "client/local/synced.h"
 #include "client/local/unit_name.h"
+#include "client/reload/ssh_socket.h"
+#include "client/reload/workers.h"
 
 /* systemctl returns as soon as it has forked a service of Type=simple, or sent SIGHUP to one. The service gets this
  * long to reject its files. */
 enum { JOB_IDLE_MS = 1000 };
+
+/* Nothing announces that a service has refused its files, so it gets this long to start new workers. The reload
+ * commands of nginx and HAProxy parse the same files first, so a large configuration adds twice their time. */
+constexpr uint64_t JOB_WORKERS_MS = 5000;
+constexpr int JOB_WORKERS_POLL_MS = 100;
 
 /* People also spell the command out, and that needs the same care. */
 static const struct {
@@ -33,6 +42,8 @@ static const char *const job_failures[] = {
     [FAILURE_CRASHED] = "failed after its reload",
     [FAILURE_REFUSED] = "has refused its reload",
     [FAILURE_NOT_STARTED] = "is not running after its reload",
+    [FAILURE_LOOPING] = "keeps failing",
+    [FAILURE_CANNOT_START] = "is not running, because it is missing or a unit that it requires has failed",
 };
 
 struct reload_target job_parse(const char *reload)
@@ -40,20 +51,48 @@ struct reload_target job_parse(const char *reload)
 	for (size_t at = 0; at < sizeof job_forms / sizeof *job_forms; at++) {
 		size_t size = strlen(job_forms[at].prefix);
 		if (strncmp(reload, job_forms[at].prefix, size) == 0 && reload_is_unit(reload + size))
-			return (struct reload_target){reload + size, job_forms[at].request};
+			return (struct reload_target){.unit = reload + size, .request = job_forms[at].request};
 	}
 	return (struct reload_target){0};
 }
 
+static const char *job_describe(const char *unit, enum reload_failure failure, struct arena *arena)
+{
+	if (failure == FAILURE_FAILED)
+		return arena_format(arena, "%s has failed: see journalctl -u %s, and then run 'systemctl restart %s'",
+		                    unit, unit, unit);
+	if (failure == FAILURE_STALE)
+		return arena_format(arena, "%s has not loaded them: run 'systemctl reload-or-restart %s'", unit, unit);
+	return arena_format(arena, "%s %s: see journalctl -u %s", unit, job_failures[failure], unit);
+}
+
+static const char *job_describe_old_workers(const char *unit, struct arena *arena)
+{
+	return arena_format(arena,
+	                    "%s has started no new workers, so it still uses its old files: see its error log; some "
+	                    "changes need 'systemctl restart %s'",
+	                    unit, unit);
+}
+
 /* ---- questions ---- */
 
-static bool job_has_busy_instance(const struct unit *unit, struct arena *arena)
+/* If the wrapper was stopped on purpose, so was a part that has failed, and it must not be started. */
+static struct units job_peek_parts(const struct unit *unit, struct arena *arena)
 {
-	for (size_t at = 0; at < unit->instances.count; at++) {
-		const struct unit instance = unit_peek(unit->instances.all[at], arena);
-		if (policy_unit_is_busy(&instance))
+	struct units parts = unit_peek_parts(unit, arena);
+	size_t count = 0;
+	for (size_t at = 0; at < parts.count; at++)
+		if (!policy_unit_is_stopped(unit) || parts.all[at].state != UNIT_FAILED)
+			parts.all[count++] = parts.all[at];
+	parts.count = count;
+	return parts;
+}
+
+static bool job_has_part(struct units parts, bool (*is)(const struct unit *part))
+{
+	for (size_t at = 0; at < parts.count; at++)
+		if (is(&parts.all[at]))
 			return true;
-	}
 	return false;
 }
 
@@ -61,18 +100,46 @@ bool job_must_wait(const char *name)
 {
 	AUTO_ARENA struct arena arena = {0};
 	const struct unit unit = unit_peek(name, &arena);
-	return policy_unit_is_busy(&unit) || job_has_busy_instance(&unit, &arena);
+	return policy_unit_is_busy(&unit) || job_has_part(job_peek_parts(&unit, &arena), policy_unit_is_busy);
 }
 
-const char *job_find_failure(const char *name, struct arena *arena)
+/* A part that is itself a wrapper is left to its own parts, which are in the same list. */
+static bool job_part_is_active(const struct unit *part)
+{
+	return !policy_unit_is_stopped(part) && !(part->is_wrapper && part->parts.count != 0);
+}
+
+bool job_is_stopped(const char *name)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct unit unit = unit_peek(name, &arena);
+	const struct units parts = job_peek_parts(&unit, &arena);
+	bool is_idle_wrapper = unit.is_wrapper && unit.state == UNIT_RUNNING && parts.count != 0;
+	return (is_idle_wrapper || policy_unit_is_stopped(&unit)) && !job_has_part(parts, job_part_is_active);
+}
+
+static struct job_sight job_look_at(const struct unit *unit, struct job_moment since, struct arena *arena)
+{
+	const struct reload_decision decision = policy_look(unit, since.systemd_us);
+	if (decision.action == ACTION_FAIL)
+		return (struct job_sight){.failure = job_describe(unit->name, decision.failure, arena)};
+	if (decision.action == ACTION_WAIT)
+		return (struct job_sight){.busy = unit->name};
+	if (workers_are_old(unit->main_pid, since.steady_ms))
+		return (struct job_sight){.failure = job_describe_old_workers(unit->name, arena)};
+	return (struct job_sight){.failure = unit->has_ssh_socket ? ssh_socket_find_failure(arena) : NULL};
+}
+
+struct job_sight job_look(const char *name, struct job_moment since, struct arena *arena)
 {
 	const struct unit unit = unit_peek(name, arena);
-	if (unit.state == UNIT_FAILED && policy_unit_is_down(&unit))
-		return arena_format(arena, "%s has failed: see journalctl -u %s, and then run 'systemctl restart %s'",
-		                    name, name, name);
-	return policy_unit_is_looping(&unit) && unit.state == UNIT_AWAITS_RESTART
-	           ? arena_format(arena, "%s keeps failing: see journalctl -u %s", name, name)
-	           : NULL;
+	const struct units parts = job_peek_parts(&unit, arena);
+	struct job_sight sight = job_look_at(&unit, since, arena);
+	for (size_t at = 0; at < parts.count && sight.failure == NULL; at++) {
+		const struct job_sight next = job_look_at(&parts.all[at], since, arena);
+		sight = (struct job_sight){next.failure, sight.busy ?: next.busy};
+	}
+	return sight;
 }
 
 static bool job_cgroup_has(const char *cgroup, const uint32_t *pids, size_t count, struct arena *arena)
@@ -89,8 +156,9 @@ bool job_has_process(const char *name, const uint32_t *pids, size_t count)
 	if (count == 0)
 		return false;
 	const struct unit unit = unit_peek(name, &arena);
-	for (size_t at = 0; at < unit.instances.count; at++)
-		if (job_cgroup_has(unit_peek(unit.instances.all[at], &arena).cgroup, pids, count, &arena))
+	const struct units parts = unit_peek_parts(&unit, &arena);
+	for (size_t at = 0; at < parts.count; at++)
+		if (job_cgroup_has(parts.all[at].cgroup, pids, count, &arena))
 			return true;
 	return job_cgroup_has(unit.cgroup, pids, count, &arena);
 }
@@ -99,7 +167,10 @@ bool job_has_process(const char *name, const uint32_t *pids, size_t count)
 
 struct job {
 	const char *name, *unit;
-	struct unit_names instances; /* none unless the wrapper is running */
+	struct units parts;  /* as they were before the job */
+	const char *exited;  /* as in struct reload_target */
+	uint64_t sent_ms;    /* by the steady clock */
+	uint64_t workers_ms; /* until when a service may start its new workers; 0: none are expected */
 	struct arena *arena;
 };
 
@@ -111,17 +182,30 @@ static struct job_result job_of_shell(const struct job *job, struct shell_result
 	return (struct job_result){.status = JOB_FAILED, .shell = shell};
 }
 
+static struct job_result job_of_failure(const struct job *job, const char *failure, const char *output)
+{
+	return job_of_shell(job, (struct shell_result){.failure = failure, .output = output});
+}
+
 static struct job_result job_of_decision(const struct job *job, const char *unit, struct reload_decision decision)
 {
 	if (decision.action != ACTION_FAIL)
 		return (struct job_result){.status = decision.action == ACTION_WAIT ? JOB_PENDING : JOB_DONE};
 	bool is_stuck = decision.failure == FAILURE_STUCK;
-	const char *output =
-	    arena_format(job->arena, "%s %s: see journalctl -u %s", unit, job_failures[decision.failure], unit);
 	struct job_result result =
-	    job_of_shell(job, (struct shell_result){.failure = is_stuck ? "timed out" : "failed", .output = output});
-	result.status = is_stuck ? JOB_STUCK : decision.failure == FAILURE_EXITED ? JOB_EXITED : JOB_FAILED;
+	    job_of_failure(job, is_stuck ? "timed out" : "failed", job_describe(unit, decision.failure, job->arena));
+	result.status = is_stuck ? JOB_STUCK : JOB_FAILED;
+	if (decision.failure == FAILURE_EXITED)
+		unit_list_add(&result.exited, unit, job->arena);
 	return result;
+}
+
+static struct job_result job_await_workers(const struct job *job, const struct unit *unit)
+{
+	for (; workers_are_old(unit->main_pid, job->sent_ms); poll(NULL, 0, JOB_WORKERS_POLL_MS))
+		if (clock_steady_ms() >= job->workers_ms)
+			return job_of_failure(job, "failed", job_describe_old_workers(unit->name, job->arena));
+	return (struct job_result){.status = JOB_DONE};
 }
 
 /* If systemd does not answer, a job that it has accepted stays pending, so that it is not repeated. */
@@ -133,15 +217,31 @@ static struct job_result job_judge_one(const struct job *job, const char *name, 
 		result.status = kind == SENT_LONG_AGO ? JOB_STUCK : JOB_FAILED;
 		return result;
 	}
-	return job_of_decision(
-	    job, name, name == job->unit ? policy_judge_reload(&unit, kind) : policy_judge_instance(&unit, kind));
+	result = job_of_decision(job, name,
+	                         name == job->unit ? policy_judge_reload(&unit, kind) : policy_judge_part(&unit, kind));
+	return result.status == JOB_DONE && job->workers_ms != 0 ? job_await_workers(job, &unit) : result;
 }
 
+static enum reload_sent job_kind(const struct job *job, const struct unit *before)
+{
+	return before->state == UNIT_RUNNING || unit_list_has(job->exited, before->name) ? SENT_TO_RUNNING
+	                                                                                 : SENT_TO_IDLE;
+}
+
+/* All parts are judged, because each one that has exited must be started again. Of several outcomes, the one that comes
+ * last in enum job_status is the worst. */
 static struct job_result job_judge(const struct job *job, enum reload_sent kind)
 {
 	struct job_result result = job_judge_one(job, job->unit, kind);
-	for (size_t at = 0; at < job->instances.count && result.status == JOB_DONE; at++)
-		result = job_judge_one(job, job->instances.all[at], kind);
+	const char *exited = result.exited;
+	for (size_t at = 0; at < job->parts.count; at++) {
+		const struct unit *part = &job->parts.all[at];
+		const struct job_result next =
+		    job_judge_one(job, part->name, kind == SENT_LONG_AGO ? kind : job_kind(job, part));
+		unit_list_merge(&exited, next.exited, job->arena);
+		result = next.status > result.status ? next : result;
+	}
+	result.exited = exited;
 	return result;
 }
 
@@ -155,7 +255,8 @@ static struct job_result job_observe(const struct job *job, enum reload_sent kin
 
 struct job_result job_resume(const char *unit, const char *name, struct arena *arena)
 {
-	const struct job job = {name, unit, unit_peek(unit, arena).instances, arena};
+	const struct unit now = unit_peek(unit, arena);
+	const struct job job = {.name = name, .unit = unit, .parts = job_peek_parts(&now, arena), .arena = arena};
 	const struct job_result result = job_judge(&job, SENT_LONG_AGO);
 	return result.status == JOB_DONE ? job_observe(&job, SENT_LONG_AGO) : result;
 }
@@ -210,28 +311,41 @@ static struct shell_result job_act(const struct job *job, const struct unit *uni
 	                               : (struct shell_result){0};
 }
 
-static struct job_result job_restart_instances(const struct job *job, const struct reload_request *request)
+static struct job_result job_act_on_part(const struct job *job, const struct unit *before,
+                                         struct reload_request request)
 {
-	struct job_result result = {.status = JOB_DONE};
-	for (size_t at = 0; at < job->instances.count && result.status == JOB_DONE; at++) {
-		const struct unit instance = unit_peek(job->instances.all[at], job->arena);
-		if (!policy_unit_is_down(&instance) || instance.state != UNIT_FAILED)
-			continue;
-		const struct reload_decision decision = policy_plan_reload(&instance, request);
-		result = decision.action == ACTION_RESTART ? job_of_shell(job, job_restart(&instance, job->arena))
-		                                           : job_of_decision(job, instance.name, decision);
-	}
+	const struct unit part = unit_peek(before->name, job->arena);
+	request.starts_stopped = false;
+	request.has_exited = unit_list_has(job->exited, part.name);
+	const struct reload_decision decision =
+	    policy_plan_part(&part, &request, part.has_job || part.changed_us != before->changed_us);
+	if (decision.action != ACTION_RELOAD && decision.action != ACTION_RESTART)
+		return job_of_decision(job, part.name, decision);
+	return job_of_shell(job, job_act(job, &part, &request, decision.action));
+}
+
+static struct job_result job_send(const struct job *job, const struct unit *unit, const struct reload_request *request,
+                                  enum reload_action action)
+{
+	for (size_t at = 0; at < job->parts.count; at++)
+		if (job->parts.all[at].state == UNIT_RUNNING)
+			job_reset(job->parts.all[at].name, job->arena);
+	struct job_result result = job_of_shell(job, job_act(job, unit, request, action));
+	for (size_t at = 0; at < job->parts.count && result.status == JOB_DONE; at++)
+		result = job_act_on_part(job, &job->parts.all[at], *request);
 	return result;
 }
 
 /* Killing systemctl does not cancel its job, so a time-out decides nothing. */
-static struct job_result job_carry_out(const struct job *job, const struct unit *unit,
-                                       const struct reload_request *request, enum reload_action action)
+static struct job_result job_carry_out(struct job *job, const struct unit *unit, const struct reload_request *request,
+                                       enum reload_action action)
 {
-	enum reload_sent kind = unit->state == UNIT_RUNNING || request->has_exited ? SENT_TO_RUNNING : SENT_TO_IDLE;
-	struct job_result result = job_of_shell(job, job_act(job, unit, request, action));
-	if (result.status == JOB_DONE)
-		result = job_restart_instances(job, request);
+	enum reload_sent kind = job_kind(job, unit);
+	job->sent_ms = clock_steady_ms();
+	struct job_result result = job_send(job, unit, request, action);
+	uint64_t now_ms = clock_steady_ms();
+	if (result.status == JOB_DONE && request->verb != VERB_NONE)
+		job->workers_ms = now_ms + MIN(JOB_WORKERS_MS + 2 * (now_ms - job->sent_ms), RELOAD_RELOAD_MS_MAX);
 	if (result.status == JOB_DONE)
 		return job_observe(job, kind);
 	const struct job_result judged = job_judge(job, result.shell.timed_out ? SENT_LONG_AGO : kind);
@@ -240,27 +354,28 @@ static struct job_result job_carry_out(const struct job *job, const struct unit 
 	if (result.shell.timed_out && unit_peek(unit->name, job->arena).changed_us != unit->changed_us)
 		return job_observe(job,
 		                   SENT_LONG_AGO); /* It has ended just now. Otherwise systemd never got the job. */
-	return judged.status == JOB_EXITED ? judged : result;
+	return judged.exited != NULL ? judged : result;
 }
 
 struct job_result job_run(const struct reload_target *target, const char *name, struct arena *arena)
 {
-	struct job job = {.name = name, .unit = target->unit, .arena = arena};
+	struct job job = {.name = name, .unit = target->unit, .exited = target->exited, .arena = arena};
+	struct reload_request request = target->request;
 	struct unit unit;
 	struct job_result result = job_of_shell(&job, unit_read(job.unit, SHELL_SECONDS_MAX, arena, &unit));
 	if (result.status != JOB_DONE)
 		return result;
-	const struct reload_decision decision = policy_plan_reload(&unit, &target->request);
-	if (decision.action == ACTION_WAIT || job_has_busy_instance(&unit, arena))
+	request.has_exited = unit_list_has(job.exited, job.unit);
+	job.parts = job_peek_parts(&unit, arena);
+	const struct reload_decision decision = policy_plan_reload(&unit, &request);
+	if (decision.action == ACTION_WAIT || job_has_part(job.parts, policy_unit_is_busy))
 		return (struct job_result){.status = JOB_DEFERRED};
-	if (decision.action == ACTION_LEAVE || decision.action == ACTION_FAIL) {
+	if ((decision.action == ACTION_LEAVE && job.parts.count == 0) || decision.action == ACTION_FAIL) {
 		result = job_of_decision(&job, job.unit, decision);
 		result.status = result.status == JOB_STUCK ? JOB_FAILED : result.status; /* The job is not ours. */
 		return result;
 	}
-	if (unit.state == UNIT_RUNNING)
-		job.instances = unit.instances;
-	return job_carry_out(&job, &unit, &target->request, decision.action);
+	return job_carry_out(&job, &unit, &request, decision.action);
 }
 
 bool job_revive(const struct reload_target *target)
@@ -268,7 +383,7 @@ bool job_revive(const struct reload_target *target)
 	AUTO_ARENA struct arena arena = {0};
 	if (target->unit == NULL || !target->request.starts_failed)
 		return false;
-	const struct job job = {.name = "the start", .unit = target->unit, .arena = &arena};
+	struct job job = {.name = "the start", .unit = target->unit, .exited = target->exited, .arena = &arena};
 	const struct unit unit = unit_peek(job.unit, &arena);
 	return policy_unit_is_down(&unit) &&
 	       job_carry_out(&job, &unit, &target->request, ACTION_RESTART).status == JOB_DONE;

@@ -7,6 +7,7 @@
 struct reload_target {
 	const char *unit; /* NULL: the value of --reload is a command */
 	struct reload_request request;
+	const char *exited; /* as in struct job_result, from the earlier jobs since the last one that succeeded */
 };
 
 enum job_status {
@@ -14,7 +15,6 @@ enum job_status {
 	JOB_DEFERRED, /* The unit is busy, so nothing was done. Begin again once job_must_wait() is false. */
 	JOB_PENDING,  /* systemd is still working on it. Call job_resume() until that is over, and do not repeat it. */
 	JOB_STUCK,    /* The same, but it is overdue, which is a failure. */
-	JOB_EXITED,   /* A failure, after which the caller must set `has_exited` in its requests until one succeeds. */
 	JOB_FAILED,
 };
 
@@ -22,11 +22,23 @@ struct job_result {
 	enum job_status status;
 	struct shell_result shell; /* Its failure is NULL for the first three. */
 	uint64_t idle_ms;          /* for how long it has only waited at its end, to see whether the unit crashes */
+	const char *exited;        /* A unit list of those that have exited at this job, and so only look stopped. */
+};
+
+/* systemd and the kernel's list of processes use different clocks. */
+struct job_moment {
+	uint64_t systemd_us, steady_ms;
+};
+
+/* What a unit is doing now. It is fine if both are NULL. */
+struct job_sight {
+	const char *failure;
+	const char *busy; /* The unit or part that systemd is working on, so that it is too early to tell. */
 };
 
 /* A value of --reload names a unit if it is one word, or a plain systemctl command such as "systemctl restart app". */
 struct reload_target job_parse(const char *reload);
-/* Whether the unit or one of its instances is busy. Ask before the checks, so that no wait separates them from the
+/* Whether the unit or one of its parts is busy. Ask before the checks, so that no wait separates them from the
  * reload. */
 bool job_must_wait(const char *unit);
 /* `name` begins the text of a failure. It waits for systemd for at most SHELL_SECONDS_MAX. */
@@ -37,8 +49,10 @@ struct job_result job_resume(const char *unit, const char *name, struct arena *a
  * failed check, this starts the unit if it is down. The caller must know that the files have passed the check before.
  * Returns whether the unit then runs. */
 bool job_revive(const struct reload_target *target);
-/* A service can fail long after its reload. Returns a message if it is failed now, or is waiting for an automatic
- * restart after a failure. Otherwise it returns NULL. */
-const char *job_find_failure(const char *unit, struct arena *arena);
-/* Whether one of these processes belongs to the unit or its instances. */
+/* A service can fail long after its reload. This finds out whether the unit and its parts are alive and have loaded
+ * their files since that moment, which may be zero, or are stopped on purpose. It changes nothing. */
+struct job_sight job_look(const char *unit, struct job_moment since, struct arena *arena);
+/* Whether the unit is stopped on purpose. For one that has parts, these decide. */
+bool job_is_stopped(const char *unit);
+/* Whether one of these processes belongs to the unit or its parts. */
 bool job_has_process(const char *unit, const uint32_t *pids, size_t count);

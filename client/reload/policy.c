@@ -52,13 +52,18 @@ bool policy_unit_is_busy(const struct unit *unit)
 	return policy_is_changing(unit) && !policy_is_stuck(unit);
 }
 
+static bool policy_runs_once(const struct unit *unit)
+{
+	return unit->is_oneshot && !unit->remains_after_exit;
+}
+
 /* A unit is also inactive while it waits for its turn or for a trigger, after a single run, and after one of its
  * dependencies has failed. */
 bool policy_unit_is_stopped(const struct unit *unit)
 {
 	bool is_at_rest = (unit->state == UNIT_INACTIVE && unit->result == UNIT_SUCCESS) || policy_was_terminated(unit);
 	return is_at_rest && unit->exists && !unit->has_job && !unit->has_trigger && !unit->lacks_dependency &&
-	       (!unit->is_oneshot || unit->remains_after_exit);
+	       !policy_runs_once(unit);
 }
 
 /* ---- before the job ---- */
@@ -88,9 +93,14 @@ static struct reload_decision policy_plan_running(const struct unit *unit, const
 }
 
 /* Such a unit reads the files when it starts. If it is missing, or if a plain reload finds it inactive for another
- * reason than a stop, the verb runs anyway, so that systemctl reports the error. */
+ * reason than a stop, the verb runs anyway, so that systemctl reports the error.
+ *
+ * A oneshot unit that loads the files and ends is always inactive. Without a trigger, only a boot would run it. */
 static struct reload_decision policy_plan_inactive(const struct unit *unit, const struct reload_request *request)
 {
+	if (policy_runs_once(unit) && !unit->has_trigger && !unit->has_job && request->starts_failed &&
+	    request->verb != VERB_NONE)
+		return policy_do(ACTION_RESTART);
 	bool runs = request->starts_stopped || !unit->exists ||
 	            (request->verb == VERB_RELOAD && !policy_unit_is_stopped(unit)) ||
 	            (request->verb == VERB_RESTART && unit->state == UNIT_AWAITS_RESTART);
@@ -108,6 +118,14 @@ struct reload_decision policy_plan_reload(const struct unit *unit, const struct 
 	if (unit->state == UNIT_RUNNING || unit->state == UNIT_UNKNOWN)
 		return policy_plan_running(unit, request);
 	return policy_plan_inactive(unit, request);
+}
+
+/* PartOf= passes on only a restart, and no job at all reaches the parts of a wrapper that is inactive. */
+struct reload_decision policy_plan_part(const struct unit *part, const struct reload_request *request, bool is_reached)
+{
+	bool has_missed_job = !is_reached && (part->state == UNIT_RUNNING || request->has_exited);
+	return has_missed_job || policy_unit_is_down(part) ? policy_plan_reload(part, request)
+	                                                   : policy_do(ACTION_LEAVE);
 }
 
 /* ---- after the job ---- */
@@ -149,13 +167,34 @@ struct reload_decision policy_judge_reload(const struct unit *unit, enum reload_
 	                                                         : policy_do(ACTION_LEAVE);
 }
 
-/* systemctl neither waits for the instances of a wrapper nor reports their failures, and the wrapper stays active. */
-struct reload_decision policy_judge_instance(const struct unit *instance, enum reload_sent sent)
+/* systemctl neither waits for the parts of a wrapper nor reports their failures, and the wrapper stays active. A part
+ * that was not known to be running may have been stopped on purpose. */
+struct reload_decision policy_judge_part(const struct unit *part, enum reload_sent sent)
 {
-	if (sent == SENT_LONG_AGO && policy_is_unfinished(instance))
-		return policy_is_stuck(instance) ? policy_fail(FAILURE_STUCK) : policy_do(ACTION_WAIT);
-	if (instance->state == UNIT_FAILED && !policy_was_terminated(instance))
-		return policy_fail(FAILURE_CRASHED);
-	bool is_up = instance->state == UNIT_RUNNING || instance->state == UNIT_RELOADING;
-	return is_up && instance->has_refused_reload ? policy_fail(FAILURE_REFUSED) : policy_do(ACTION_LEAVE);
+	if (policy_is_unfinished(part))
+		return policy_is_stuck(part) ? policy_fail(FAILURE_STUCK) : policy_do(ACTION_WAIT);
+	if (sent != SENT_TO_RUNNING && part->state != UNIT_RUNNING && !policy_unit_is_down(part))
+		return policy_do(ACTION_LEAVE);
+	const struct reload_decision decision =
+	    policy_judge_reload(part, sent == SENT_TO_RUNNING ? SENT_TO_RUNNING : SENT_TO_IDLE);
+	return decision.action == ACTION_LEAVE && part->has_refused_reload ? policy_fail(FAILURE_REFUSED) : decision;
+}
+
+/* ---- later ---- */
+
+/* A unit that a timer starts may run for hours, and reads the files anew each time. */
+struct reload_decision policy_look(const struct unit *unit, uint64_t since_us)
+{
+	if (policy_unit_is_down(unit) && unit->state != UNIT_STARTING)
+		return policy_fail(unit->state == UNIT_FAILED ? FAILURE_FAILED : FAILURE_LOOPING);
+	if (policy_runs_once(unit))
+		return policy_do(ACTION_LEAVE);
+	if (policy_is_stuck(unit))
+		return policy_fail(FAILURE_STUCK);
+	if (policy_is_changing(unit) || unit->state == UNIT_STARTING || unit->has_job || unit->is_unanswered)
+		return policy_do(ACTION_WAIT);
+	if (unit->state == UNIT_INACTIVE && (!unit->exists || unit->lacks_dependency))
+		return policy_fail(FAILURE_CANNOT_START);
+	bool is_stale = unit->state == UNIT_RUNNING && unit->changed_us != 0 && unit->changed_us < since_us;
+	return is_stale ? policy_fail(FAILURE_STALE) : policy_do(ACTION_LEAVE);
 }

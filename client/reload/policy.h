@@ -6,6 +6,7 @@
  *     turns a try-reload of a unit that is not active into a successful no-op (job_type_collapse() in its job.c).
  *  2. A failed unit is started again, and a stopped one stays stopped, unless the request says otherwise.
  *  3. A job that systemd has accepted is judged by the unit's state, however long it takes, and is not repeated.
+ *  4. A wrapper stands for its parts, and each of them is planned and judged like a unit of its own.
  */
 #pragma once
 
@@ -37,7 +38,7 @@ enum reload_action {
 	ACTION_WAIT,    /* Ask again later. */
 	ACTION_OBSERVE, /* Only make sure that it keeps running. */
 	ACTION_RELOAD,  /* Run the request's verb, which may be a restart. */
-	ACTION_RESTART, /* Start it again after a failure. */
+	ACTION_RESTART, /* Start it again after a failure, or run a oneshot unit. */
 	ACTION_FAIL,
 };
 
@@ -50,6 +51,11 @@ enum reload_failure {
 	FAILURE_CRASHED,
 	FAILURE_REFUSED,
 	FAILURE_NOT_STARTED,
+	/* Only policy_look() finds these: */
+	FAILURE_FAILED,
+	FAILURE_LOOPING,
+	FAILURE_CANNOT_START,
+	FAILURE_STALE,
 };
 
 struct reload_decision {
@@ -74,6 +80,11 @@ bool policy_unit_is_busy(const struct unit *unit);
 bool policy_unit_is_stopped(const struct unit *unit);
 
 struct reload_decision policy_plan_reload(const struct unit *unit, const struct reload_request *request);
+/* For a part, after the job of its wrapper, which may not have reached it. A stopped part stays stopped. */
+struct reload_decision policy_plan_part(const struct unit *part, const struct reload_request *request, bool is_reached);
 /* These return ACTION_LEAVE for a success, ACTION_WAIT or ACTION_FAIL. The unit was reset before its job. */
 struct reload_decision policy_judge_reload(const struct unit *unit, enum reload_sent sent);
-struct reload_decision policy_judge_instance(const struct unit *instance, enum reload_sent sent);
+struct reload_decision policy_judge_part(const struct unit *part, enum reload_sent sent);
+/* The same at any later time: the unit must be stopped on purpose, or be alive and have been started or reloaded since
+ * `since_us`, by systemd's clock. */
+struct reload_decision policy_look(const struct unit *unit, uint64_t since_us);

@@ -9,7 +9,6 @@
 
 #include "base/clock.h"
 #include "base/crc32c.h"
-#include "client/reload/job.h"
 
 #define RELOAD_UNIT_FILES "systemctl daemon-reload"
 
@@ -27,7 +26,6 @@ static bool reload_is_declared_standby(const struct synced *synced)
 /* A reload that would start its unit says nothing about a standby. */
 bool reload_is_stopped(const struct synced *synced)
 {
-	AUTO_ARENA struct arena arena = {0};
 	if (synced->stopped_if != NULL)
 		return reload_is_declared_standby(synced);
 	bool has_unit = false;
@@ -35,8 +33,7 @@ bool reload_is_stopped(const struct synced *synced)
 		const struct reload_target target = job_parse(synced->reloads.words[at]);
 		if (target.unit == NULL || target.request.starts_stopped)
 			continue;
-		const struct unit unit = unit_peek(target.unit, &arena);
-		if (!policy_unit_is_stopped(&unit))
+		if (!job_is_stopped(target.unit))
 			return false;
 		has_unit = true;
 	}
@@ -78,14 +75,17 @@ const char *reload_find_busy(const struct synced *synced)
 	return NULL;
 }
 
-const char *reload_find_failure(const struct synced *synced, struct arena *arena)
+struct job_sight reload_look(const struct synced *synced, const struct reload_memory *memory, struct arena *arena)
 {
-	const char *failure = NULL;
-	for (size_t at = 0; at < synced->reloads.count && failure == NULL; at++) {
+	struct job_sight sight = {0};
+	for (size_t at = 0; at < synced->reloads.count && sight.failure == NULL; at++) {
 		const char *unit = job_parse(synced->reloads.words[at]).unit;
-		failure = unit != NULL ? job_find_failure(unit, arena) : NULL;
+		const struct job_sight next =
+		    unit != NULL ? job_look(unit, memory->changed, arena) : (struct job_sight){0};
+		sight = (struct job_sight){next.failure, sight.busy ?: next.busy};
 	}
-	return failure != NULL && !reload_is_declared_standby(synced) ? failure : NULL;
+	bool is_fine = (sight.failure == NULL && sight.busy == NULL) || reload_is_declared_standby(synced);
+	return is_fine ? (struct job_sight){0} : sight;
 }
 
 /* The pattern includes system.conf and system.control, which daemon-reload reads, too. */
@@ -100,17 +100,6 @@ unsigned reload_count(const struct synced *synced)
 }
 
 /* ---- reloading ---- */
-
-static bool reload_list_has(const char *list, const char *unit, struct arena *arena)
-{
-	return list != NULL && strstr(list, arena_format(arena, " %s ", unit)) != NULL;
-}
-
-static void reload_list_add(const char **list, const char *unit, struct arena *arena)
-{
-	if (!reload_list_has(*list, unit, arena))
-		*list = arena_format(arena, "%s %s ", *list ?: "", unit);
-}
 
 static const char *reload_name(const char *reload, struct arena *arena)
 {
@@ -139,7 +128,7 @@ static const char *reload_checksum(const char *reload, struct arena *arena)
 static bool reload_has_passed(const struct reload_memory *memory, const char *reload)
 {
 	AUTO_ARENA struct arena arena = {0};
-	return reload_list_has(memory->passed, reload_checksum(reload, &arena), &arena);
+	return unit_list_has(memory->passed, reload_checksum(reload, &arena));
 }
 
 bool reload_is_incomplete(const struct synced *synced, const struct reload_memory *memory)
@@ -161,18 +150,17 @@ static struct reload_pass reload_begin(struct reload_memory *memory, struct aren
 static void reload_add(struct reload_pass *pass, const char *reload, const char *unit, struct job_result next)
 {
 	struct reload_memory *memory = pass->memory;
-	bool has_failed = next.status == JOB_FAILED || next.status == JOB_EXITED;
+	bool has_failed = next.status == JOB_FAILED;
 	shell_append(&pass->all.shell, &next.shell, pass->arena);
 	pass->all.must_repeat |= has_failed;
 	pass->all.idle_ms = next.idle_ms;
 	pass->has_job |= !has_failed && unit != NULL;
 	pass->has_recovery |= !has_failed && !reload_has_passed(&pass->before, reload);
 	if (!has_failed)
-		reload_list_add(&memory->passed, reload_checksum(reload, pass->arena), pass->arena);
-	if (next.status == JOB_EXITED)
-		reload_list_add(&memory->exited, unit, pass->arena);
+		unit_list_add(&memory->passed, reload_checksum(reload, pass->arena), pass->arena);
+	unit_list_merge(&memory->exited, next.exited, pass->arena);
 	if (next.status == JOB_PENDING || next.status == JOB_STUCK)
-		reload_list_add(&memory->pending, unit, pass->arena);
+		unit_list_add(&memory->pending, unit, pass->arena);
 }
 
 static struct reload_result reload_end(struct reload_pass *pass)
@@ -202,7 +190,7 @@ static struct job_result reload_one(const struct synced *synced, const char *rel
 	struct reload_target target = job_parse(reload);
 	if (target.unit == NULL)
 		return reload_of_shell(shell_run(&(struct shell_job){.name = name, .command = reload}, arena));
-	target.request.has_exited = reload_list_has(exited, target.unit, arena);
+	target.exited = exited;
 	if (reload_is_declared_standby(synced))
 		target.request.starts_stopped = target.request.starts_failed = false;
 	uint64_t until_ms = clock_steady_ms() + RELOAD_RELOAD_MS_MAX;
@@ -218,7 +206,7 @@ static struct job_result reload_one(const struct synced *synced, const char *rel
 /* For a reload that has run before, and has not failed. */
 static struct job_result reload_follow_up(const struct reload_pass *pass, const char *reload, const char *unit)
 {
-	if (unit == NULL || !reload_list_has(pass->before.pending, unit, pass->arena))
+	if (unit == NULL || !unit_list_has(pass->before.pending, unit))
 		return (struct job_result){.status = JOB_DONE};
 	return job_resume(unit, reload_name(reload, pass->arena), pass->arena);
 }
@@ -226,6 +214,8 @@ static struct job_result reload_follow_up(const struct reload_pass *pass, const 
 struct reload_result reload_run(const struct synced *synced, struct reload_memory *memory, struct arena *arena)
 {
 	struct reload_pass pass = reload_begin(memory, arena);
+	if (pass.before.passed == NULL)
+		memory->changed = (struct job_moment){clock_systemd_us(), clock_steady_ms()};
 	if (reload_has_unit_files(synced))
 		reload_add(&pass, RELOAD_UNIT_FILES, NULL, reload_unit_files(arena));
 	for (size_t at = 0; at < synced->reloads.count; at++) {

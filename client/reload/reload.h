@@ -4,10 +4,9 @@
 
 #include "client/local/synced.h"
 #include "client/local/unit_name.h"
-#include "client/reload/run.h"
+#include "client/reload/job.h"
 
-/* What the caller keeps between calls, until the next boot. In each list, every unit is between two spaces, and NULL
- * stands for none. */
+/* What the caller keeps between calls, until the next boot. The lists are those of client/reload/unit.h. */
 struct reload_memory {
 	/* To systemd, a unit that has exited with status 0 at its reload looks as if it was stopped on purpose. These
 	 * count as failed until all reloads succeed. */
@@ -17,6 +16,8 @@ struct reload_memory {
 	/* While some reloads have failed or are pending: the checksums of all that have not failed, if one of these has
 	 * sent a job. The caller clears it when the files change. */
 	const char *passed;
+	/* When the last reload began. Each unit must have loaded the files since. Zero: there was none. */
+	struct job_moment changed;
 };
 
 struct reload_result {
@@ -38,8 +39,8 @@ struct reload_result reload_run(const struct synced *synced, struct reload_memor
 struct reload_result reload_resume(const struct synced *synced, struct reload_memory *memory, struct arena *arena);
 /* Calls job_revive() for all units of the path, unless --stopped-if is true. Returns whether it has started any. */
 bool reload_revive_all(const struct synced *synced);
-/* As job_find_failure(), for all units of the path, unless the machine is a declared standby. */
-const char *reload_find_failure(const struct synced *synced, struct arena *arena);
+/* As job_look(), for all units of the path, unless the machine is a declared standby. */
+struct job_sight reload_look(const struct synced *synced, const struct reload_memory *memory, struct arena *arena);
 /* Whether the service is stopped on purpose. The command in --stopped-if decides that. Without one, the path must
  * reload systemd units, and all of them must be inactive without having failed. */
 bool reload_is_stopped(const struct synced *synced);

@@ -2,6 +2,7 @@
 /* The properties are described in org.freedesktop.systemd1(5). */
 #include "client/reload/unit.h"
 
+#include <fnmatch.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +12,8 @@
 #define UNIT_PROPERTIES                                                                                                \
 	"LoadState,ActiveState,SubState,Result,ExecMainStatus,ReloadResult,Job,CanReload,Type,RemainAfterExit,"        \
 	"TriggeredBy,NRestarts,StateChangeTimestampMonotonic,InactiveExitTimestampMonotonic,"                          \
-	"InactiveEnterTimestampMonotonic,ControlGroup,PropagatesReloadTo,Requires,Requisite,BindsTo"
+	"InactiveEnterTimestampMonotonic,ControlGroup,MainPID,PropagatesReloadTo,ConsistsOf,Requires,Requisite,"       \
+	"BindsTo"
 
 enum { UNIT_US_PER_MS = 1000, UNIT_TERMINATED_STATUS = 128 + SIGTERM };
 
@@ -112,10 +114,16 @@ struct unit unit_parse(const char *name, const char *text, uint64_t now_us, stru
 	    .changed_us = shown_number(shown, "StateChangeTimestampMonotonic"),
 	    .started_us = shown_number(shown, "InactiveExitTimestampMonotonic"),
 	    .stopped_us = shown_number(shown, "InactiveEnterTimestampMonotonic"),
-	    .cgroup = shown_text(shown, "ControlGroup")};
+	    .cgroup = shown_text(shown, "ControlGroup"),
+	    .main_pid = (uint32_t)shown_number(shown, "MainPID"),
+	    .has_ssh_socket = unit_list_has(arena_format(arena, " %s ", triggers), "ssh.socket")};
+	unit.is_wrapper = (unit.is_oneshot && unit.remains_after_exit) || shown_is(shown, "SubState", "exited") ||
+	                  fnmatch("*.target", name, 0) == 0;
 	if (unit.changed_us != 0 && unit.changed_us < now_us)
 		unit.state_age_ms = (now_us - unit.changed_us) / UNIT_US_PER_MS;
-	shown_add_names(shown, "PropagatesReloadTo", &unit.instances);
+	shown_add_names(shown, "PropagatesReloadTo", &unit.parts);
+	if (unit.is_wrapper)
+		shown_add_names(shown, "ConsistsOf", &unit.parts);
 	shown_add_names(shown, "Requires", &unit.needs);
 	shown_add_names(shown, "Requisite", &unit.needs);
 	shown_add_names(shown, "BindsTo", &unit.needs);
@@ -139,6 +147,7 @@ struct shell_result unit_read(const char *name, unsigned seconds, struct arena *
 	const struct shell_result result = shell_run(&job, arena);
 	const char *shown = result.failure == NULL && result.answer != NULL ? result.answer : "";
 	*ret_unit = unit_parse(name, shown, clock_systemd_us(), arena);
+	ret_unit->is_unanswered = result.timed_out;
 	if (ret_unit->state == UNIT_INACTIVE && ret_unit->needs.count != 0)
 		ret_unit->lacks_dependency = unit_has_failed_need(ret_unit, seconds, arena);
 	return result;
@@ -149,4 +158,55 @@ struct unit unit_peek(const char *name, struct arena *arena)
 	struct unit unit;
 	unit_read(name, UNIT_QUICK_SECONDS, arena, &unit);
 	return unit;
+}
+
+/* A socket or a timer can be a part too, but it reads no files of the service. */
+static bool unit_is_new_part(const struct unit *top, const struct units *parts, const char *name)
+{
+	bool is_new = strcmp(name, top->name) != 0;
+	for (size_t at = 0; at < parts->count; at++)
+		is_new &= strcmp(name, parts->all[at].name) != 0;
+	return is_new && (fnmatch("*.service", name, 0) == 0 || fnmatch("*.target", name, 0) == 0);
+}
+
+static void unit_add_parts(const struct unit *top, struct unit_names names, struct units *parts, struct arena *arena)
+{
+	for (size_t at = 0; at < names.count; at++) {
+		if (!unit_is_new_part(top, parts, names.all[at]))
+			continue;
+		const struct unit part = unit_peek(names.all[at], arena);
+		if (!part.exists && part.state == UNIT_INACTIVE)
+			continue;
+		parts->all = arena_more(arena, parts->all, parts->count, sizeof *parts->all);
+		parts->all[parts->count++] = part;
+	}
+}
+
+struct units unit_peek_parts(const struct unit *unit, struct arena *arena)
+{
+	struct units parts = {0};
+	unit_add_parts(unit, unit->parts, &parts, arena);
+	for (size_t at = 0; at < parts.count; at++)
+		unit_add_parts(unit, parts.all[at].parts, &parts, arena);
+	return parts;
+}
+
+bool unit_list_has(const char *list, const char *name)
+{
+	AUTO_ARENA struct arena arena = {0};
+	return list != NULL && strstr(list, arena_format(&arena, " %s ", name)) != NULL;
+}
+
+void unit_list_add(const char **list, const char *name, struct arena *arena)
+{
+	if (!unit_list_has(*list, name))
+		*list = arena_format(arena, "%s %s ", *list ?: "", name);
+}
+
+void unit_list_merge(const char **list, const char *other, struct arena *arena)
+{
+	char *rest = arena_format(arena, "%s", other ?: "");
+	for (const char *name; (name = strsep(&rest, " ")) != NULL;)
+		if (name[0] != '\0')
+			unit_list_add(list, name, arena);
 }

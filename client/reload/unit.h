@@ -38,8 +38,9 @@ struct unit {
 	const char *name;
 	enum unit_state state;
 	enum unit_result result;
-	bool exists;  /* It is loaded or masked. */
-	bool has_job; /* A start, stop or reload is queued or running. */
+	bool is_unanswered; /* systemctl has timed out. */
+	bool exists;        /* It is loaded or masked. */
+	bool has_job;       /* A start, stop or reload is queued or running. */
 	bool can_reload;
 	bool has_refused_reload; /* Its last ExecReload= has failed. */
 	bool is_oneshot, remains_after_exit;
@@ -50,14 +51,29 @@ struct unit {
 	uint64_t state_age_ms; /* for how long it has been in its present state or step */
 	/* By CLOCK_MONOTONIC; 0: never. */
 	uint64_t changed_us, started_us, stopped_us;
-	const char *cgroup;          /* "": it has no processes */
-	struct unit_names instances; /* A wrapper such as postgresql.service passes its reloads on to these. */
+	const char *cgroup; /* "": it has no processes */
+	uint32_t main_pid;  /* 0: it has none */
+	bool is_wrapper; /* It keeps no processes, like postgresql.service or a target, and so stands for its parts. */
+	bool has_ssh_socket;
+	struct unit_names parts; /* Those to which it passes its reloads, and for a wrapper, all that are PartOf= it. */
 	struct unit_names needs;
+};
+
+struct units {
+	struct unit *all;
+	size_t count;
 };
 
 /* If systemctl fails or takes longer than `seconds`, the unit's state is UNIT_UNKNOWN, and the result says why. */
 struct shell_result unit_read(const char *name, unsigned seconds, struct arena *arena, struct unit *ret_unit);
 /* The same with UNIT_QUICK_SECONDS, for callers that can do without an answer. */
 struct unit unit_peek(const char *name, struct arena *arena);
+/* Peeks at the unit's parts that exist, and at their parts in turn. */
+struct units unit_peek_parts(const struct unit *unit, struct arena *arena);
 /* Parses the output of `systemctl show`, which was current at now_us. */
 struct unit unit_parse(const char *name, const char *shown, uint64_t now_us, struct arena *arena);
+
+/* In such a list, every name is between two spaces, and NULL stands for none. That is how sync stores it. */
+bool unit_list_has(const char *list, const char *name);
+void unit_list_add(const char **list, const char *name, struct arena *arena);
+void unit_list_merge(const char **list, const char *other, struct arena *arena);

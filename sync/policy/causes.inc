@@ -309,6 +309,8 @@ CAUSE(RELOAD_POSTPONED, "reload-postponed", CHECK, WHEN_FIXED, PULL | REVOCATION
       "the {action} is postponed until you fix the local files: {failure}")
 CAUSE(RELOAD_FAILED, "reload-failed", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Fix the service; sync repeats the reload.", "the files were updated, but {failure}")
+CAUSE(CHECK_FAILING, "check-failing", CHECK, WHEN_FIXED, PUSH | PULL | REVOCATION, "Fix what the check reports.",
+      "the installed files no longer pass their check: {failure}")
 CAUSE(TEST_FAILING, "test-failing", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION, "Fix the service, or publish a fix.",
       "{failure}{excuse}")
 CAUSE(STANDBY, "standby", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION, "Nothing, if it was stopped on purpose.",
@@ -341,6 +343,8 @@ CAUSE(TESTING, "testing", WAIT, BY_ITSELF, PUSH | PULL | REVOCATION, "Wait for t
       "a change is being tested")
 CAUSE(AWAITS_STAGE, "awaits-stage", WAIT, WHEN_FIXED, PUSH | PULL | REVOCATION, "See 'etcfs rollout'.",
       "it has changed in the cluster, but the rollout has not reached this machine yet")
+CAUSE(AWAITS_ACTIVE, "awaits-active-machine", WAIT, WHEN_FIXED, PUSH | PULL | REVOCATION, "See 'etcfs rollout'.",
+      "it has changed in the cluster, but this machine is a standby, and no active machine has passed the change yet")
 CAUSE(BOOTING, "booting", WAIT, BY_ITSELF, PUSH | PULL | REVOCATION, "Wait for the service to start.",
       "the machine is booting, and its service may not have started yet: {failure}")
 CAUSE(AWAITS_UNIT, "awaits-unit", WAIT, BY_ITSELF, PUSH | PULL | REVOCATION, "Wait for systemd to finish.",

@@ -391,6 +391,11 @@ static inline bool name_awaits_stage(const struct name *name)
 	return name->decision.cause.code == CAUSE_AWAITS_STAGE;
 }
 
+static inline bool name_awaits_active(const struct name *name)
+{
+	return name->decision.cause.code == CAUSE_AWAITS_ACTIVE;
+}
+
 /* The side whose version `side` will have after the step. */
 static inline enum side name_source(const struct name *name, enum side side)
 {

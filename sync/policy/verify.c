@@ -480,9 +480,16 @@ static bool verify_has_rejected(const struct policy *policy)
 /* An incoming change was installed, failed the test, and was reverted. Installing it again would break the service
  * again, so it is held for as long as the cluster offers exactly that change. In REJECTED, the previous files work, so
  * no test is running, and repairing the service does not end the hold. It takes another change to the path, or a pull,
- * which skips the test. In SUSPENDED, they fail too, and the change can get a second attempt once they pass. */
+ * which skips the test. In SUSPENDED, they fail too, and the change can get a second attempt once they pass.
+ *
+ * A file that was also edited here has the record of that edit, which cannot be compared with the cluster's version. So
+ * it stops being a part of the rejected change as soon as the cluster changes it. */
 void verify_hold_rejected(const struct policy *policy)
 {
+	FOR_EACH_NAME(name, policy->names)
+		if (policy->state->verification.phase == VERIFY_REJECTED && name->saved.tested.is_edit &&
+		    name->facts.has_changed[SIDE_CLUSTER])
+			name->saved.tested.is_incoming = false;
 	if (policy->synced->tests.count == 0 || !verify_has_rejected(policy) || !verify_is_same_change(policy))
 		return;
 	FOR_EACH_NAME(name, policy->names)
@@ -512,6 +519,26 @@ void verify_postpone(const struct policy *policy, enum step step)
 	FOR_EACH_NAME(name, policy->names)
 		if (verify_is_step(policy, name, step))
 			outcome_stop(name, cause_of(CAUSE_AWAITS_TEST));
+	tree_fit(policy->names);
+}
+
+/* A machine whose service a change has stopped only looks like a standby, and the next change may be its repair. */
+bool verify_may_await_active(const struct policy *policy, const struct name *name)
+{
+	const struct verification *verification = &policy->state->verification;
+	return policy->synced->tests.count != 0 && !verification->is_broken &&
+	       verification->phase != VERIFY_SUSPENDED && verify_is_step(policy, name, STEP_APPLY) &&
+	       !name->decision.goes_back;
+}
+
+/* The machine is a standby, so it cannot test the incoming change, and no active member has passed it. If the change is
+ * bad, the service could not start at the failover. The wait ends when such a member passes the cluster's files, when
+ * no member is active, or when the service is started here. */
+void verify_await_active(const struct policy *policy)
+{
+	FOR_EACH_NAME(name, policy->names)
+		if (verify_may_await_active(policy, name))
+			outcome_stop(name, cause_of(CAUSE_AWAITS_ACTIVE));
 	tree_fit(policy->names);
 }
 

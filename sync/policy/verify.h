@@ -98,6 +98,9 @@ bool verify_judge(const struct policy *policy, const struct probe_result *result
 /* These two are passes of sync/policy/policy.c. */
 void verify_clear_way_for_access(const struct policy *policy);
 void verify_hold_rejected(const struct policy *policy);
+/* After the decision: whether the step would have to wait on a standby. The second function lets those steps wait. */
+bool verify_may_await_active(const struct policy *policy, const struct name *name);
+void verify_await_active(const struct policy *policy);
 /* The incoming change passes the checks only without the local edits, with which they report `failure`. */
 void verify_hold_untestable(const struct policy *policy, const char *failure);
 

@@ -71,6 +71,7 @@ static struct shell_result commands_run_checks(struct round *round, const struct
 	struct shell_result result = turns_run_checks(round, preview);
 	run.ended_ns = clock_wall_ns();
 	commands_end(round, began_ms, &result);
+	round->has_run_checks = true;
 	if (preview != NULL || checks_count(round->synced) == 0 || source_unrest_ms(&round->source) == 0)
 		return result;
 	if (round->has_writing_check)
@@ -130,10 +131,14 @@ enum err commands_check(struct round *round, enum step step, struct problem *ret
 	return err;
 }
 
+struct shell_result commands_check_installed(struct round *round)
+{
+	return commands_run_checks(round, NULL);
+}
+
 /* ---- standbys ---- */
 
-/* Whether the service is stopped on purpose. Finding that out runs a command, so it is done once in a round at most. */
-static bool commands_find_stopped(struct round *round)
+bool commands_find_stopped(struct round *round)
 {
 	if (round->state.units.exited != NULL && round->synced->stopped_if == NULL)
 		return false;
@@ -181,7 +186,9 @@ static bool commands_has_failed_edit(const struct name *name)
 }
 
 /* A unit that a change has stopped looks like a standby, so it counts as broken until a test passes. A declared standby
- * never passes one, so the declaration is believed as soon as that change has been dealt with. */
+ * never passes one, so the declaration is believed as soon as that change has been dealt with.
+ *
+ * A standby also reports itself while it tests a change, or other standbys would wait for it. */
 void commands_judge_standby(struct round *round)
 {
 	struct verification *verification = &round->state.verification;
@@ -190,10 +197,12 @@ void commands_judge_standby(struct round *round)
 	if (is_declared && verification->is_broken && !verify_is_running(verification) &&
 	    !names_have(&round->state.names, commands_has_failed_edit))
 		verification->is_broken = !commands_find_stopped(round);
-	bool may_be_standby = has_failed_reload ? verification->was_failing
-	                                        : round->state.has_plan || verification->phase == VERIFY_FAILING;
+	bool is_of_interest = round->state.has_plan || verification->phase == VERIFY_FAILING ||
+	                      verification->phase == VERIFY_BASELINE || verification->phase == VERIFY_TESTING;
+	bool may_be_standby = has_failed_reload ? verification->was_failing : is_of_interest;
 	verification->is_standby =
-	    may_be_standby && verify_may_be_standby(&round->state) && commands_find_stopped(round);
+	    names_have(&round->state.names, name_awaits_active) ||
+	    (may_be_standby && verify_may_be_standby(&round->state) && commands_find_stopped(round));
 }
 
 /* ---- reloads ---- */
@@ -383,9 +392,6 @@ void commands_reload(struct round *round)
 		commands_resume_reload(round);
 		return;
 	}
-	/* A later round's report answers the same question, so it must not forget a failed unit. */
-	if (!is_due && (round->is_asked || round->had_failed_reload))
-		round->unit_failure = reload_find_failure(round->synced, &round->arena);
 	if (!is_due || names_have(&state->names, name_is_staged))
 		return;
 	if (commands_delay_reload(round)) {

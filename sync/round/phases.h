@@ -20,12 +20,16 @@ enum err apply_steps(struct round *round, struct problem *ret_problem);
 enum err commands_confirm_options(const struct round *round, struct problem *ret_problem);
 /* Holds the steps that fail the checks: STEP_PUBLISH, or STEP_APPLY after staging. */
 enum err commands_check(struct round *round, enum step step, struct problem *ret_problem);
+/* Runs the checks on the local files as they are. */
+struct shell_result commands_check_installed(struct round *round);
 /* Whether the local files pass their checks. A failure is the state's trouble. */
 bool commands_may_reload(struct round *round);
 /* If one is due, and the files pass their checks. A failure is the state's trouble. */
 void commands_reload(struct round *round);
 /* For a dry run: shows that the reload is waiting for systemd. */
 void commands_recall_wait(struct round *round);
+/* Whether the service is stopped on purpose. Finding that out runs a command, so it is done once in a round at most. */
+bool commands_find_stopped(struct round *round);
 /* Call it before the service sees a change. If it is declared stopped now, a failure is not blamed on the change. */
 void commands_note_stopped(struct round *round);
 /* Call it as soon as local edits need a test. They must pass it unless the service was stopped before the edits. */
@@ -34,6 +38,16 @@ void commands_note_edits(struct round *round);
 bool commands_find_restart(struct round *round);
 /* At the end of a round: sets `is_standby`. */
 void commands_judge_standby(struct round *round);
+
+/* ---- look.c ---- */
+
+/* At the end of a round, after commands_judge_standby(): sets `finding`, or `waits`, if the round must look. */
+void look_answer(struct round *round);
+
+/* ---- actives.c ---- */
+
+/* After the decision: on a standby, a change that needs a test waits until an active member has passed it. */
+void actives_await(struct round *round);
 
 /* ---- tests.c: carries out what sync/policy/verify.h decides ---- */
 

@@ -175,10 +175,14 @@ static bool report_may_blame_cluster(const struct name *name)
 }
 
 /* Whether a failure says nothing about the cluster's latest change: the service was failing before it, or the machine
- * has installed it, and a local edit has failed since, or such an edit keeps the change from its test. */
+ * has installed it, and a local edit has failed since, or such an edit keeps the change from its test. Likewise, the
+ * installed files have passed their check before, and a unit cannot have died of a change that is still held. */
 static bool report_is_unrelated(const struct round *round)
 {
 	const struct state *state = &round->state;
+	if (round->finding.code != CAUSE_NONE && !round_has_failed_command(round))
+		return round->finding.code == CAUSE_CHECK_FAILING ||
+		       names_have(&state->names, report_may_blame_cluster);
 	if (state->verification.phase == VERIFY_FAILING ||
 	    (round->synced->tests.count == 0 && round_state(round) == PATH_RELOAD_FAILED))
 		return state->verification.was_failing;
@@ -200,8 +204,10 @@ static struct cause report_excuse(const struct round *round, struct arena *arena
 		unapplied = name;
 	}
 	struct cause cause = round_summarize(round, arena);
+	if (cause.code == CAUSE_CHECK_FAILING && round->others_are_pending)
+		return cause_with(arena, CAUSE_AWAITS_PATH, cause.text);
 	if (cause.code == CAUSE_RELOAD_FAILED || cause.code == CAUSE_TEST_FAILING || cause.code == CAUSE_STANDBY ||
-	    cause.code == CAUSE_TEST_SUSPENDED)
+	    cause.code == CAUSE_TEST_SUSPENDED || cause.code == CAUSE_CHECK_FAILING)
 		return state->ready_by_ms != 0 ? cause_with(arena, CAUSE_BOOTING, cause.text) : NO_CAUSE;
 	if (unapplied == NULL || !cause_is(cause, CLASS_WAIT))
 		return NO_CAUSE;
@@ -220,7 +226,8 @@ static enum path_state report_state(const struct round *round)
 static bool report_awaits_only_stage(const struct round *round, struct arena *arena)
 {
 	const struct state *state = &round->state;
-	if (round_cause(round).code != CAUSE_NONE || (state_awaits_reload(state) && !state->verification.is_standby) ||
+	if (round_cause(round).code != CAUSE_NONE || round->finding.code != CAUSE_NONE ||
+	    (state_awaits_reload(state) && !state->verification.is_standby) ||
 	    verify_is_running(&state->verification) ||
 	    (verify_has_failed(&state->verification) && !state->verification.is_standby))
 		return false;
@@ -252,15 +259,10 @@ Etcfs__Control__Followed *report_describe(const struct round *round, const Etcfs
 	etcfs__control__followed__init(path);
 	struct cause excuse = report_excuse(round, arena);
 	path->state = states[excuse.code != CAUSE_NONE ? PATH_WAITING : report_state(round)];
-	bool has_failed_unit = path->state == ETCFS__CONTROL__FOLLOWED_STATE__done && round->unit_failure != NULL;
-	if (has_failed_unit)
-		path->state = ETCFS__CONTROL__FOLLOWED_STATE__reload_failed;
 	path->seen = has_ended ? seen : before->seen;
 	path->question = has_ended ? moment.question : before->question;
 	path->revision = path->state == ETCFS__CONTROL__FOLLOWED_STATE__done ? path->seen : before->revision;
 	struct cause cause = excuse.code != CAUSE_NONE ? excuse : report_cause(round, arena);
-	if (has_failed_unit)
-		cause = cause_with(arena, CAUSE_RELOAD_FAILED, round->unit_failure);
 	path->reason = report_text(cause.text, arena);
 	path->cause = (char *)cause_rows[cause.code].code;
 	path->held = state->trouble.code != CAUSE_NONE && state->trouble.code != CAUSE_RELOAD_FAILED;

@@ -138,6 +138,7 @@ static enum err round_decide(struct round *round, struct problem *problem)
 		return problem_of(ERR_BUSY, problem, "%s", round->waits.text);
 	}
 	policy_decide(&policy);
+	actives_await(round);
 	round_make_room(round);
 	return ERR_OK;
 }
@@ -297,6 +298,7 @@ static void round_end(struct round *round)
 		outage_edits_follow(&policy);
 		commands_judge_standby(round);
 		round_review_accounts(round);
+		look_answer(round);
 		/* The warning comes before a revocation is held, but it must not hide another problem. */
 		if (round_state(round) < PATH_HELD)
 			revert_warn_of_spares(round);

@@ -47,7 +47,7 @@ struct round {
 	bool is_adding;                /* as in struct policy */
 	bool was_unwatched;            /* no service has seen the local changes as they were made */
 	bool is_asked;                 /* the round answers a new question of the node */
-	bool had_failed_reload;        /* according to the previous round's report */
+	bool must_look;                /* the round clears it once it has found nothing wrong: sync/round/look.c */
 	bool others_are_pending;       /* when it began, another path had not finished with a change of the cluster */
 	unsigned lost_turns;           /* by the previous rounds, in a row: see sync/round/turns.h */
 	const struct changes *changes; /* these two as in struct scope */
@@ -58,7 +58,8 @@ struct round {
 	struct undo *undo;                            /* see sync/round/undo.h; NULL: none */
 
 	/* The outcome: */
-	const char *unit_failure; /* from reload_find_failure(), if the round has looked */
+	struct cause finding;       /* the failed unit or check that the round has found by looking */
+	const char *finding_output; /* may be NULL */
 	enum round_phase phase;
 	struct state state;
 	struct source source;
@@ -71,6 +72,7 @@ struct round {
 	Etcfs__Control__Preview *preview;  /* NULL: no file can be accepted */
 	bool has_used_probe, has_baseline; /* see sync/round/tests.c */
 	bool uses_reserve;                 /* it has released the path's reserve of disk space */
+	bool has_run_checks;               /* on the local files, or on a preview */
 	bool has_writing_check;            /* files have changed during a check of this round */
 	bool is_over_quota;                /* the quota has refused a change of this round */
 	bool has_lost_turn;                /* changes wait, because another entry was installing */
@@ -106,7 +108,7 @@ const char *round_show(const struct round *round, const struct name *name, struc
 struct cause round_cause(const struct round *round);
 /* The state's trouble, unless that is only the failed reload of a standby. */
 struct cause round_trouble(const struct round *round);
-/* The same, or else the state of its test or its stage. */
+/* The same, or else its finding, or the state of its test or its stage. */
 struct cause round_summarize(const struct round *round, struct arena *arena);
 /* Whether a failed check or reload holds the path, or one of its files. */
 bool round_has_failed_command(const struct round *round);

@@ -77,6 +77,8 @@ struct cause round_cause(const struct round *round)
 struct cause round_summarize(const struct round *round, struct arena *arena)
 {
 	const struct state *state = &round->state;
+	if (round->finding.code != CAUSE_NONE && round_trouble(round).code == CAUSE_NONE)
+		return round->finding;
 	if (state->trouble.code != round_trouble(round).code)
 		return cause_of(CAUSE_STANDBY);
 	if (state->trouble.code != CAUSE_NONE ||
@@ -104,6 +106,8 @@ bool round_has_failed_command(const struct round *round)
 const char *round_output(const struct round *round)
 {
 	const struct state *state = &round->state;
+	if (round->finding_output != NULL && !names_have(&state->names, round_has_failed_check))
+		return round->finding_output;
 	if (state->trouble.code == CAUSE_NONE && verify_has_failed(&state->verification))
 		return state->verification.output;
 	return round_has_failed_command(round) ? state->output : NULL;
@@ -116,6 +120,8 @@ enum path_state round_state(const struct round *round)
 		return PATH_RELOAD_FAILED;
 	if (round_has_failed_command(round) || verify_has_failed(&state->verification))
 		return PATH_CHECK_FAILED;
+	if (round->finding.code != CAUSE_NONE)
+		return round->finding.code == CAUSE_RELOAD_FAILED ? PATH_RELOAD_FAILED : PATH_CHECK_FAILED;
 	if (state_has_holds(state))
 		return HAS_BUG(SYNC_PENDING_UNREPORTED) ? PATH_SAME : PATH_HELD;
 	bool waits = round->waits.code != CAUSE_NONE || names_have(&state->names, name_is_pending) ||

@@ -15,6 +15,7 @@ struct child {
 	uint64_t start_ms; /* it is not started before this time */
 	uint64_t died_ms;  /* since when it has been dying again and again; 0: it runs steadily */
 	bool is_late;      /* that was logged */
+	uint64_t asked;    /* the node's last question; `question` is higher if the worker was asked again */
 	/* For the next notice: */
 	struct changes changes;
 	uint64_t question;

@@ -20,6 +20,7 @@
 #include "base/log.h"
 #include "base/proto.h"
 #include "client/local/parts.h"
+#include "client/reload/checks.h"
 #include "sync/cluster/lists.h"
 #include "sync/round/report.h"
 #include "sync/service/child.h"
@@ -144,7 +145,7 @@ static void serve_note_change(struct serve *serve, size_t place, const Etcfs__Co
  * been handled yet, and retries what has failed. */
 static void serve_note_question(struct child *child, const Etcfs__Control__Question *question, struct arena *arena)
 {
-	child->question = question->number;
+	child->question = child->asked = question->number;
 	child->changes.is_all = true;
 	if (question->acceptance == NULL || question->acceptance->n_ids == 0)
 		return;
@@ -255,6 +256,8 @@ static void serve_gather(struct serve *serve)
 		report_note(&serve->report, at, &serve->list.all[at], buffer_bytes(&child->outcome));
 		Etcfs__Control__Followed *path = serve->report.paths[at];
 		child_add_silence(child, path);
+		if (path->question >= child->asked && path->question < child->question)
+			path->question = child->asked - 1; /* see serve_ask_again() */
 		bool is_late = path->behind_ms > CONTROL_SYNC_LATE_MS && !path->is_behind_by_hold;
 		if (is_late && !child->is_late)
 			log_warn("sync_behind", "path=%s reason=\"%s\"", serve->list.all[at].path, path->behind_reason);
@@ -377,9 +380,25 @@ static void serve_read_events(struct serve *serve)
 
 /* ---- the loop ---- */
 
+/* A check also reads the files of other paths. So if a path changes files before it has answered a question, the paths
+ * with a check may have answered it too early, and are asked again. To the node, a higher number is an answer too. */
+static void serve_ask_again(struct serve *serve, size_t place)
+{
+	for (size_t at = 0; at < serve->list.count; at++) {
+		struct child *child = &serve->children[at];
+		if (at == place || child->asked == 0 || child->asked != serve->children[place].asked ||
+		    checks_count(&serve->list.all[at]) == 0)
+			continue;
+		child->question++;
+		child->changes.is_all = true;
+	}
+}
+
 static void serve_read_child(struct serve *serve, size_t place)
 {
 	enum child_news news = child_read(&serve->children[place], &serve->list.all[place]);
+	if (news == CHILD_HAS_CHANGED_FILES && serve->report.paths[place]->question < serve->children[place].asked)
+		serve_ask_again(serve, place);
 	if (news != CHILD_NO_NEWS)
 		serve->report_due_ms = 0;
 	for (size_t at = 0; at < serve->list.count && news == CHILD_HAS_CHANGED_FILES; at++)

@@ -46,6 +46,7 @@ struct worker {
 	bool has_caught_up;      /* with the local changes from before its start */
 
 	bool has_watch, others_are_pending;
+	bool must_look; /* as in struct round */
 	struct report_moment moment;
 	ProtobufCMessage *acceptance; /* until a round has seen both sides; NULL: none */
 	struct arena acceptance_arena;
@@ -396,10 +397,10 @@ static void worker_round(struct worker *worker)
 	                      .probed = worker->probe.has_result ? &worker->probe.result : NULL,
 	                      .acceptance = (const Etcfs__Control__Acceptance *)worker->acceptance,
 	                      .agreed = &worker->agreement.agreed,
-	                      .had_failed_reload =
-	                          worker->outcome->state == ETCFS__CONTROL__FOLLOWED_STATE__reload_failed,
+	                      .must_look = worker->must_look || worker->moment.question != worker->outcome->question,
 	                      .is_asked = worker->moment.question != worker->outcome->question};
 	round_run(&round);
+	worker->must_look = round.must_look;
 	uint64_t again_ms = agreement_seek(&worker->agreement, &round);
 	standbys_survey(&worker->standbys, &round);
 	if (is_open)

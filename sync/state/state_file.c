@@ -160,6 +160,9 @@ int64_t state_full_disk_ns(const struct synced *synced)
 	TEXT(units.pending, pending_units)                                                                             \
 	TEXT(units.passed, passed_reloads)                                                                             \
 	TEXT(units.exited, exited_units)                                                                               \
+	PLAIN(units.changed.systemd_us, changed_systemd_us)                                                            \
+	PLAIN(units.changed.steady_ms, changed_steady_ms)                                                              \
+	PLAIN(withdrawals, withdrawals)                                                                                \
 	TEXT(own_lines, own_lines)                                                                                     \
 	PLAIN(reload_is_due, reload_is_due)                                                                            \
 	PLAIN(reload.began_ns, reload_began_ns)                                                                        \

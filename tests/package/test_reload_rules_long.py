@@ -138,8 +138,11 @@ class Service:
 def a_good_save_is_checked_and_reloaded_once(way):
     service = Service(way, check="! grep -qx second DIR/conf || echo check >>/var/log/NAME")
     before = service.runs()
-    service.change("second")
+    service.save("second")
+    service.wait_loaded("second")
     expect(service.runs() == [*before, "check", "reload"], service.runs())
+    service.wait_state("done")
+    expect(service.runs().count("reload") == before.count("reload") + 1, f"a question only checks: {service.runs()}")
 
 
 def a_save_on_another_member_is_reloaded_once(fleet):
@@ -341,6 +344,44 @@ def a_loop_of_new_names_on_several_machines_ends(fleet):
     _feed_a_loop(fleet, "date >log.$(date +%N)", "generated" if fleet.is_copy else "keeps creating")
 
 
+def _wrap(way, *lines):
+    """As in Debian's openvpn.service, the service is only PartOf= the unit that is added."""
+    service = Service(way, *lines, "[Unit]", "PartOf=NAME-all.service", is_added=False)
+    way.install(f"/etc/systemd/system/{service.name}-all.service",
+                "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\nExecReload=/bin/true\n")
+    service.run("systemctl start NAME-all && " + ("etcfs sync add --yes DIR --reload NAME-all" if way.is_copy else
+                                                  "etcfs service add NAME-all DIR"))
+    service.wait_state("done")
+    return service
+
+
+def a_wrapper_stands_for_its_part(way):
+    service = _wrap(way, "Restart=on-failure", "RestartSec=1h")
+    service.change("second")
+    service.run("systemctl kill --signal KILL NAME")
+    expect(f"{service.name}.service keeps failing" in service.wait_state("reload_failed"), "the part is named")
+    service.save("crash")
+    service.wait("[ $(grep -c start /var/log/NAME) -ge 2 ] && ! etcfs rollout --wait /NAME", "its restart fails")
+    service.change("third")
+
+
+def a_part_that_dies_of_its_reload_is_started_again(way):
+    _wrap(way, "ExecReload=", "ExecReload=/bin/kill -HUP $MAINPID").change("second")
+
+
+def a_oneshot_unit_is_run(way):
+    service = Service(way, is_added=False)
+    service.run("systemctl stop NAME")
+    way.install(f"/etc/systemd/system/{service.name}.service",
+                f"[Service]\nType=oneshot\nEnvironment=NAME=%N DIR={service.folder}\nExecStart=/opt/load start\n")
+    service.run("systemctl daemon-reload")
+    service.add("true")
+    service.save("second")
+    service.run("etcfs rollout --wait /NAME && grep -x second /run/NAME.loaded")
+    service.save("crash")
+    service.wait_state("reload_failed")
+
+
 def a_stopped_service_stays_stopped(way):
     service = Service(way)
     service.run("systemctl stop NAME")
@@ -467,6 +508,7 @@ SIDE_BY_SIDE = (a_reload_that_hangs_fails_after_a_minute, a_slow_restart_is_neit
                 a_check_that_fails_for_a_local_reason_is_repeated,
                 a_failed_service_is_started_although_its_check_needs_it,
                 a_service_that_dies_of_its_reload_is_started_again, a_restart_loop_is_not_done,
+                a_wrapper_stands_for_its_part, a_part_that_dies_of_its_reload_is_started_again, a_oneshot_unit_is_run,
                 a_stopped_service_stays_stopped, nothing_is_restarted_for_the_same_contents,
                 a_service_that_rewrites_its_own_file_is_reported_and_left_alone,
                 a_second_directory_does_not_silently_end_the_first,

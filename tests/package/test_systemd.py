@@ -11,6 +11,7 @@ from machines import config_folder
 
 SITE = "/etc.d/nginx/site.conf"
 NGINX = "user nobody nogroup;\npid /run/nginx.pid;\nevents {}\nhttp { access_log off; include site.conf; }\n"
+ZONE = "limit_req_zone ${} zone=one:1m rate=9r/s;"
 NGINX_UNIT = """[Service]
 Type=forking
 PIDFile=/run/nginx.pid
@@ -96,7 +97,16 @@ def an_undo_ends_the_hold(pair):
         side.wait("etcfs health", f"{side.name} is healthy")
 
 
+@after(an_undo_ends_the_hold)
+def a_reload_that_nginx_refuses_is_not_done(pair):
+    """A new key for a zone passes `nginx -t`, but a running nginx cannot adopt it."""
+    pair.run(f"echo '{ZONE.format('remote_addr')} {_site('third')}' >{SITE} && etcfs rollout --wait /nginx")
+    pair.run(f"echo '{ZONE.format('host')} {_site('fourth')}' >{SITE}")
+    expect("no new workers" in (said := pair.run("etcfs rollout --wait /nginx", status=1)), said)
+    pair.expect_served("third")
+
+
 if __name__ == "__main__":
     run(Pair, a_save_reaches_the_checked_copy_of_both, a_typo_reaches_neither, both_reboot_while_the_typo_is_held,
-        an_undo_ends_the_hold, needs=["ip", "nsenter", "unshare", "nginx", "curl", "/lib/systemd/systemd"],
-        prepare=need_control_groups)
+        an_undo_ends_the_hold, a_reload_that_nginx_refuses_is_not_done,
+        needs=["ip", "nsenter", "unshare", "nginx", "curl", "/lib/systemd/systemd"], prepare=need_control_groups)

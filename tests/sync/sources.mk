@@ -36,6 +36,7 @@ SYNC_TESTS_EXHAUSTIVE = \
 	tests/sync/test_behind.py \
 	tests/sync/test_crash.py \
 	tests/sync/test_disaster.py \
+	tests/sync/test_done.py \
 	tests/sync/test_full_disk.py \
 	tests/sync/test_full_node.py \
 	tests/sync/test_full_quota.py \

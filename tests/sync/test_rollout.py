@@ -97,7 +97,8 @@ def a_save_counts_before_it_is_sent(site):
             expect(b.text(f"app/{name}") == "two\n", "the other machine has it when the command ends")
         said = a.sh(f"echo bad >app/third; etcfs rollout {WAIT} /etc/app/third", status=1)
         expect("check_failed" in said and "etcfs: n1: /etc/app" in said and "| /etc/app/third:bad" in said, said)
-        _rollout(site[2], f"{WAIT} /app/main")
+        expect("n1: /etc/app: the installed files no longer pass" in _rollout(site[2], f"{WAIT} /app/main", 1),
+               "the typo keeps the service from using any other file too")
         a.sh(f"rm app/third app/new; etcfs rollout {WAIT} /etc/app/new")
         expect(b.text("app/new") is None, "a removal is a change")
 
@@ -265,7 +266,7 @@ def other_nodes_have_a_finding_until_its_remedy_is_followed(site):
 
 def a_rebuilt_member_is_not_done_until_it_syncs_or_gives_up_each_path(site):
     paths = "/etc/app /etc/db /etc/web"
-    with _following(site, 3, "mkdir app db web; touch app/main db/main web/main", "", paths) as (_, _, c):
+    with _following(site, 3, "mkdir app db web; touch app/main db/main web/main", "", paths) as (a, _, c):
         n1, n2, n3 = site
         until(lambda: (n1.data / "rosters").read_bytes().count(b"/etc/web") == 2, ARRIVAL_SECONDS, "n1 knows")
         restart(n1)
@@ -282,9 +283,12 @@ def a_rebuilt_member_is_not_done_until_it_syncs_or_gives_up_each_path(site):
                      ARRIVAL_SECONDS, "the rollout objects")
         expect("'etcfs sync export --from n3'" in said, f"it names the stored list: {said}")
         _rollout(n2, "--timeout 1ms /app", 1)
-        _wait_findings(n2, ["n3 sync_stopped"])
-        c.sync("add --yes /etc/app")
-        _rollout(n2, f"{WAIT} /app")
+        with a.begin(f"exec etcfs rollout {WAIT} /app", stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as waiting:
+            _wait_findings(n2, ["n3 sync_stopped"])
+            said = waiting.stderr.readline()
+            expect("still waiting for n3: /etc/app: the machine has not synced" in said, f"--wait says why: {said}")
+            c.sync("add --yes /etc/app")
+            expect(waiting.wait() == 0, "and it goes on waiting")
         _rollout(n2, "--timeout 1ms /db", 1)
         c.sync("remove /etc/db")
         _rollout(n3, "--forget /web")

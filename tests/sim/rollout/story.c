@@ -199,7 +199,12 @@ static void story_change(void)
 	if (coordinator_plan()->phase == ETCFS__CONTROL__STAGE_PHASE__stopped && world_one_in(3) &&
 	    change_kind(promises_cluster_text()) == CHANGE_GOOD && coordinator_promote())
 		story_follow(0, true);
-	story_wait((APPROVAL_S + 40) * SECONDS);
+	story_wait(APPROVAL_S * SECONDS);
+	/* A slow machine publishes its edit late, so the time for the revert counts from the cluster's last change. */
+	for (int64_t revision = 0; revision != node_revision();) {
+		revision = node_revision();
+		story_wait(40 * SECONDS);
+	}
 	promises_check_undone();
 	if (world_one_in(2))
 		story_heal(world_one_in(2) ? TROUBLES_ALL : TROUBLES_ALL & ~TROUBLE_DEAD);

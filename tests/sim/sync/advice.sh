@@ -11,7 +11,7 @@ never="
 	account-name-taken name-in-name-service id-in-name-service name-service-silent account-key-damaged
 	account-id-range primary-group-is-local primary-group-held uid-reused invalid-settings state-damaged
 	unsafe-parent location-unavailable not-syncable key-unusable not-in-cluster local-error accounts-need-repair
-	deleted-user-has-processes reserve-used-up standby all-standbys unknown"
+	deleted-user-has-processes reserve-used-up check-failing standby all-standbys unknown"
 # Too few seeds provoke these to rely on it.
 rarely="
 	differed-when-added saved-while-replaced edit-not-reverted account-reappeared reload-failed"

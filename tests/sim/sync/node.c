@@ -379,6 +379,8 @@ static enum err node_answer(const char *method, const void *request, void *respo
 	}
 	if (strcmp(method, "sync_report") == 0 || strcmp(method, "rollout_forget") == 0 || strcmp(method, "plans") == 0)
 		return ERR_OK;
+	if (strcmp(method, "rollout") == 0) /* A standby finds no active member, and so does not wait. */
+		return ERR_OK;
 	if (strcmp(method, "get") == 0)
 		return node_get(request, response, arena);
 	if (strcmp(method, "log") == 0)

@@ -37,9 +37,10 @@ static char letter_of(struct reload_decision decision)
 	                               [ACTION_RELOAD] = 'v',
 	                               [ACTION_RESTART] = 's'};
 	static const char failures[] = {
-	    [FAILURE_STUCK] = 'T',      [FAILURE_NOT_RESTARTED] = 'N', [FAILURE_CANNOT_RELOAD] = 'U',
-	    [FAILURE_EXITED] = 'E',     [FAILURE_CRASHED] = 'C',       [FAILURE_REFUSED] = 'R',
-	    [FAILURE_NOT_STARTED] = 'D'};
+	    [FAILURE_STUCK] = 'T',        [FAILURE_NOT_RESTARTED] = 'N', [FAILURE_CANNOT_RELOAD] = 'U',
+	    [FAILURE_EXITED] = 'E',       [FAILURE_CRASHED] = 'C',       [FAILURE_REFUSED] = 'R',
+	    [FAILURE_NOT_STARTED] = 'D',  [FAILURE_FAILED] = 'F',        [FAILURE_LOOPING] = 'L',
+	    [FAILURE_CANNOT_START] = 'M', [FAILURE_STALE] = 'O'};
 	return (char)(decision.action == ACTION_FAIL ? failures[decision.failure] : actions[decision.action]);
 }
 
@@ -97,6 +98,10 @@ static void each_state_has_its_plan(void **state)
 	    {INACTIVE JOB, ".vvv....s"},
 	    {INACTIVE "TriggeredBy=app.socket\n", ".vvv....s"},
 	    {INACTIVE "Result=exec-condition\n", ".vvv....s"},
+	    {INACTIVE "Type=oneshot\n", "sssv..s.s"},
+	    {INACTIVE "Type=oneshot\n" JOB, ".vvv....s"},
+	    {INACTIVE "Type=oneshot\nTriggeredBy=app.timer\n", ".vvv....s"},
+	    {INACTIVE "Type=oneshot\nRemainAfterExit=yes\n", ".vv.....s"},
 	    {INACTIVE "LoadState=not-found\n", "vvvvvvv.s"},
 	};
 	AUTO_ARENA struct arena arena = {0};
@@ -111,30 +116,30 @@ static void each_state_has_its_plan(void **state)
 
 static void each_state_has_its_verdict(void **state)
 {
-	/* The job was sent to an idle unit, to a running one, or long ago; then the last two for an instance. */
+	/* The job was sent to an idle unit, to a running one, or long ago; then the last two for a part. */
 	static const struct row rows[] = {
 	    {RUNNING, "... .."},
 	    {"", "... .."},
 	    {RUNNING "NRestarts=1\n", "... .."},
-	    {RUNNING "NRestarts=2\n", "CCC .."},
+	    {RUNNING "NRestarts=2\n", "CCC CC"},
 	    {RUNNING "ReloadResult=exit-code\n", "..R RR"},
 	    {RUNNING "ReloadResult=timeout\n", "..R RR"},
-	    {RUNNING JOB FOR_AN_HOUR, "..w .w"},
-	    {STARTING JOB FOR_75_S, "..w .w"},
-	    {STOPPING JOB FOR_75_S, "..w .w"},
-	    {INACTIVE JOB FOR_AN_HOUR, "..w .w"},
-	    {FAILED CRASH JOB, "CCw Cw"},
-	    {RELOADING JOB, "..w .w"},
-	    {RELOADING JOB FOR_75_S, "..T .T"},
-	    {STARTING JOB FOR_AN_HOUR, "..T .T"},
-	    {STARTING JOB "NRestarts=2\n", "CCC .."},
-	    {RESTING CRASH, "CCC .."},
+	    {RUNNING JOB FOR_AN_HOUR, "..w ww"},
+	    {STARTING JOB FOR_75_S, "..w ww"},
+	    {STOPPING JOB FOR_75_S, "..w ww"},
+	    {INACTIVE JOB FOR_AN_HOUR, "..w ww"},
+	    {FAILED CRASH JOB, "CCw ww"},
+	    {RELOADING JOB, "..w ww"},
+	    {RELOADING JOB FOR_75_S, "..T TT"},
+	    {STARTING JOB FOR_AN_HOUR, "..T TT"},
+	    {STARTING JOB "NRestarts=2\n", "CCC CC"},
+	    {RESTING CRASH, "CCC CC"},
 	    {FAILED CRASH, "CCC CC"},
-	    {FAILED SIGTERM_STATUS, "CED .."},
-	    {INACTIVE, ".ED .."},
-	    {RESTING, ".ED .."},
-	    {STOPPING, ".Ew .w"},
-	    {INACTIVE "TriggeredBy=app.path\n", ".ED .."},
+	    {FAILED SIGTERM_STATUS, "CED E."},
+	    {INACTIVE, ".ED E."},
+	    {RESTING, ".ED E."},
+	    {STOPPING, ".Ew ww"},
+	    {INACTIVE "TriggeredBy=app.path\n", ".ED E."},
 	    {INACTIVE "TriggeredBy=app.path app.socket\n", "... .."},
 	    {INACTIVE "TriggeredBy=app.timer\n", "... .."},
 	    {INACTIVE "Type=oneshot\n", "... .."},
@@ -146,8 +151,49 @@ static void each_state_has_its_verdict(void **state)
 		expect_row(row, arena_format(&arena, "%c%c%c %c%c", letter_of(policy_judge_reload(&unit, SENT_TO_IDLE)),
 		                             letter_of(policy_judge_reload(&unit, SENT_TO_RUNNING)),
 		                             letter_of(policy_judge_reload(&unit, SENT_LONG_AGO)),
-		                             letter_of(policy_judge_instance(&unit, SENT_TO_RUNNING)),
-		                             letter_of(policy_judge_instance(&unit, SENT_LONG_AGO))));
+		                             letter_of(policy_judge_part(&unit, SENT_TO_RUNNING)),
+		                             letter_of(policy_judge_part(&unit, SENT_LONG_AGO))));
+	}
+}
+
+static void each_state_has_its_look(void **state)
+{
+	/* The files have changed a minute ago. */
+	static const struct row rows[] = {
+	    {RUNNING, "."},
+	    {"", "."},
+	    {RUNNING "StateChangeTimestampMonotonic=3590000000\n", "."},
+	    {RUNNING FOR_75_S, "O"},
+	    {INACTIVE FOR_75_S, "."},
+	    {FAILED SIGTERM_STATUS, "."},
+	    {INACTIVE JOB, "w"},
+	    {STARTING FOR_75_S, "w"},
+	    {STARTING "NRestarts=2\n", "w"},
+	    {STARTING FOR_AN_HOUR, "T"},
+	    {STARTING FOR_AN_HOUR "Type=oneshot\n", "."},
+	    {FAILED CRASH, "F"},
+	    {FAILED CRASH "Type=oneshot\n", "F"},
+	    {RESTING CRASH, "L"},
+	    {INACTIVE "LoadState=not-found\n", "M"},
+	};
+	AUTO_ARENA struct arena arena = {0};
+	for (const struct row *row = rows; row < rows + sizeof rows / sizeof *rows; row++) {
+		const struct unit unit = unit_of(row->shown, &arena);
+		expect_row(row, arena_format(&arena, "%c", letter_of(policy_look(&unit, NOW_US - 60000000))));
+	}
+}
+
+static void only_a_unit_without_processes_stands_for_all_of_its_parts(void **state)
+{
+	static const struct row rows[] = {
+	    {RUNNING, "0"},
+	    {STATE("active", "exited"), "1"},
+	    {RELOADING "Type=oneshot\nRemainAfterExit=yes\n", "1"},
+	};
+	AUTO_ARENA struct arena arena = {0};
+	for (const struct row *row = rows; row < rows + sizeof rows / sizeof *rows; row++) {
+		const struct unit unit = unit_of(arena_format(&arena, "%sConsistsOf=a.service\n", row->shown), &arena);
+		expect_row(row, arena_format(&arena, "%zu", unit.parts.count));
 	}
 }
 
@@ -181,8 +227,8 @@ static void names_with_escapes_are_unquoted(void **state)
 	AUTO_ARENA struct arena arena = {0};
 	const struct unit unit =
 	    unit_of("PropagatesReloadTo=a.service \"b@x\\\\x2dy.service\"\nRequires=\nBindsTo=c\n", &arena);
-	assert_int_equal(unit.instances.count, 2);
-	assert_string_equal(unit.instances.all[1], "b@x\\x2dy.service");
+	assert_int_equal(unit.parts.count, 2);
+	assert_string_equal(unit.parts.all[1], "b@x\\x2dy.service");
 	assert_int_equal(unit.needs.count, 1);
 }
 
@@ -191,6 +237,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(each_state_has_its_plan),
 	    cmocka_unit_test(each_state_has_its_verdict),
+	    cmocka_unit_test(each_state_has_its_look),
+	    cmocka_unit_test(only_a_unit_without_processes_stands_for_all_of_its_parts),
 	    cmocka_unit_test(only_some_inactive_units_were_stopped_on_purpose),
 	    cmocka_unit_test(names_with_escapes_are_unquoted),
 	};
