@@ -30,6 +30,7 @@ enum {
 	ROLLOUT_WAIT_MS = 3 * 60 * 1000, /* a check and a reload have a minute each, and the check runs twice */
 	ROLLOUT_LOOK_MS = 3000,          /* for the answers of followers that have nothing to do */
 	ROLLOUT_CALL_MS = 5000,          /* for a quorum, in each call */
+	ROLLOUT_SILENCE_MS = 5000,       /* before --wait names the machines that are silent */
 	ROLLOUT_AGAIN_MIN_MS = 20,
 	ROLLOUT_AGAIN_MAX_MS = 250,
 	ROLLOUT_COMMAND_COLUMNS = 30,
@@ -47,6 +48,7 @@ struct rollout {
 	struct staged staged;
 	uint64_t staged_ms; /* when a staged rollout was last seen in progress */
 	bool is_aimed;      /* the goal's revision stays */
+	bool has_explained_silence;
 	uint64_t extra_ms;  /* of each pause, for the observers */
 	struct arena arena; /* of the summary */
 	Etcfs__Control__RolloutSummary summary;
@@ -195,6 +197,22 @@ static void rollout_show_progress(const struct rollout *rollout)
 	                           TABLE_COLUMNS - 3, &arena));
 }
 
+/* A silent machine may be back in a moment, so the wait goes on. But some never are, like one that was rebuilt. */
+static void rollout_explain_silence(struct rollout *rollout)
+{
+	AUTO_ARENA struct arena arena = {0};
+	for (size_t at = 0; at < rollout->summary.n_rows; at++) {
+		const Etcfs__Control__RolloutRow *row = rollout->summary.rows[at];
+		if (!verdict_is_silent(row))
+			continue;
+		terminal_spin_end();
+		command_warn("still waiting for %s: %s%s%s", visible_string(row->member, &arena),
+		             table_escape(proto_bytes(row->path), 0, &arena), row->path.len != 0 ? ": " : "",
+		             visible_string(row->reason, &arena));
+		rollout->has_explained_silence = true;
+	}
+}
+
 static uint64_t rollout_limit_ms(const struct rollout *rollout, uint64_t timeout_ms)
 {
 	if (timeout_ms != 0)
@@ -218,6 +236,8 @@ static enum cli_exit rollout_follow(struct rollout *rollout, uint64_t timeout_ms
 	for (uint64_t waited_ms; (waited_ms = clock_steady_ms() - begun_ms) < rollout_limit_ms(rollout, timeout_ms);) {
 		if (status == EXIT_OK && rollout_is_decided(rollout, clock_steady_ms() - rollout->staged_ms))
 			break;
+		if (rollout->invocation.wait && waited_ms >= ROLLOUT_SILENCE_MS && !rollout->has_explained_silence)
+			rollout_explain_silence(rollout);
 		if (waited_ms >= ROLLOUT_AGAIN_MAX_MS)
 			rollout_show_progress(rollout);
 		poll(NULL, 0, (int)(again_ms + rollout->extra_ms));
