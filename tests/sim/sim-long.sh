@@ -27,4 +27,6 @@ choose 100 999 # every thousandth seed has 1,000 machines: see rollout/fleet.sh
 run tests/sim/rollout/sim --seeds "$first..$last"
 choose 600 4200
 run tests/sim/sync/sim --seeds "$first..$last"
+choose 100 2000
+run tests/sim/entries/sim --seeds "$first..$last"
 exit $status

@@ -58,8 +58,12 @@ def rollouts(seeds):
     seeds.run("tests/sim/rollout/sim", found_real_bugs, ["", "--bugs"])
 
 
+def entries(seeds):
+    seeds.run("tests/sim/entries/sim", [], ["", "--bugs"])
+
+
 def main(find_changes):
-    run_groups(Group(lambda: Seeds(find_changes()), whole_nodes, the_core, the_feed, stages, rollouts),
+    run_groups(Group(lambda: Seeds(find_changes()), whole_nodes, the_core, the_feed, stages, rollouts, entries),
                mounts=False, needs=["readelf"], seconds=SECONDS_MAX)
 
 

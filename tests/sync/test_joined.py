@@ -120,6 +120,17 @@ def paths_with_other_options_stay_apart(site):
         expect("is not joined" in said and "--staged" in said and len(_entries(a)) == 2, said)
 
 
+def an_invalid_part_syncs_nothing(site):
+    with site.machines(1) as (a,):
+        a.sh(f"{FILES}; mkdir etcfs-sync")
+        for lines in "part = ../shadow", "part = ..", "part =", "part = main\npart = main", "except = a\npart = conf":
+            save(a / "etcfs-sync/etc:app", f"path = /etc/app\n{lines}\n")
+            expect(list(a.causes().values()) == ["invalid-settings"], lines)
+        (a / "etcfs-sync/etc:app").unlink()
+        said = a.sh("printf 'path = /etc/app\\npart = main\\n' | etcfs sync import -", status=1)
+        expect("list each path by itself" in said, said)
+
+
 def a_new_machine_gets_both_halves(site):
     with site.machines(3) as (a, b, c):
         a.sh(f"{FILES}; echo 1 | tee app/main app/conf/a")

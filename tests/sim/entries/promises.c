@@ -16,8 +16,8 @@ static struct seen {
 	uint64_t passed[PASSED_MAX]; /* the hashes of all trees that have passed the check */
 	size_t passed_count;
 	int64_t edited_ns;
-	bool has_edit, has_pair_edit; /* since the machine last had the cluster's files */
-	bool has_whole_pair;          /* after its last complete installation */
+	bool may_need_pull, has_pair_edit; /* since the machine last had the cluster's files */
+	bool has_whole_pair;               /* after its last complete installation */
 	/* The last moments at which any installation, and one that needs no turn, was known to be running. */
 	int64_t installed_ns, forced_ns;
 	const struct process *installer; /* NULL: none is running */
@@ -27,6 +27,8 @@ static struct seen {
 } seens[3];
 
 static const char *revoked_key; /* the last one; NULL: none */
+/* The pair has been changed in two places concurrently, so one of its files may be in conflict. */
+static bool except_pair_conflict;
 
 static struct seen *seen_of(const struct machine *machine)
 {
@@ -37,6 +39,7 @@ void promises_reset(void)
 {
 	memset(seens, 0, sizeof seens);
 	revoked_key = NULL;
+	except_pair_conflict = false;
 }
 
 /* ---- trees ---- */
@@ -109,8 +112,19 @@ void promises_see_edit(const struct machine *machine, const char *name)
 {
 	struct seen *seen = seen_of(machine);
 	seen->edited_ns = world.changed_ns = world.now_ns;
-	seen->has_edit = true;
+	seen->may_need_pull = true;
 	seen->has_pair_edit |= strcmp(name, PAIR_LEFT) == 0;
+}
+
+void promises_expect_pair_edit(const struct machine *machine)
+{
+	const struct view changes = view_changes(promises_machine_files(machine), promises_cluster_files());
+	except_pair_conflict |= view_get(changes, PAIR_LEFT).mode != 0 || view_get(changes, PAIR_RIGHT).mode != 0;
+}
+
+void promises_see_failing_reload(const struct machine *machine)
+{
+	seen_of(machine)->may_need_pull |= world.setup.has_test;
 }
 
 void promises_see_revocation(const char *key)
@@ -164,7 +178,7 @@ static void check_installation(const struct install *install, struct view before
 		if (name->decision.is_done && !synced_has(install->synced, full))
 			world_fail(PROMISE_ONLY_PARTS, "%s has installed %s", machine->label, full);
 	}
-	if (synced_has_pair(install->synced) && seen->has_whole_pair && !seen->has_pair_edit &&
+	if (synced_has_pair(install->synced) && seen->has_whole_pair && !seen->has_pair_edit && !except_pair_conflict &&
 	    !view_has_whole_pair(after))
 		world_fail(PROMISE_WHOLE_CHANGES, "%s has installed half of a change", machine->label);
 	seen->has_whole_pair = synced_has_pair(install->synced) && view_has_whole_pair(after);
@@ -234,13 +248,16 @@ void checker_see_cluster(struct view old_keys, const struct process *sender)
 	const struct view files = view_of_keys(node_keys(), 0),
 	                  changes = view_changes(view_of_keys(old_keys, 0), files);
 	world.changed_ns = world.now_ns;
+	for (EACH_MACHINE(machine))
+		except_pair_conflict |= view_get(changes, PAIR_LEFT).mode != 0 && seen_of(machine)->has_pair_edit &&
+		                        (sender == NULL || sender->machine != machine);
 	if (sender == NULL)
 		return;
 	for (EACH_FILE(file, changes))
 		if (view_of_parts((struct view){file, 1}).count == 0 ||
 		    (sender->command == NULL && !synced_has(&sender->synced, file->name)))
 			world_fail(PROMISE_ONLY_PARTS, "%s has published %s", sender->machine->label, file->name);
-	if (sender->command == NULL && !view_has_whole_pair(files))
+	if (sender->command == NULL && !except_pair_conflict && !view_has_whole_pair(files))
 		world_fail(PROMISE_WHOLE_CHANGES, "%s has published half of a change", sender->machine->label);
 }
 
@@ -309,7 +326,7 @@ static void check_entry_at_rest(struct machine *machine, const struct entry *ent
 	if (entry->report->state < ETCFS__CONTROL__FOLLOWED_STATE__held && entry->report->reason[0] == '\0')
 		world_fail(PROMISE_VALID_ARRIVES, "%s lacks a change, but reports %s", machine->label,
 		           entry->report_text);
-	if (seen_of(machine)->has_edit || view_mentions(next, LINE_HARMFUL))
+	if (seen_of(machine)->may_need_pull || view_mentions(next, LINE_HARMFUL))
 		return;
 	if (view_is_valid(next))
 		world_fail(PROMISE_VALID_ARRIVES, "%s lacks a valid change: %s", machine->label, entry->report_text);
@@ -330,7 +347,7 @@ void promises_check_rest(struct machine *machine)
 	for (EACH_ENTRY(entry, machine))
 		check_entry_at_rest(machine, entry);
 	if (promises_is_level(machine))
-		seen->has_edit = seen->has_pair_edit = false;
+		seen->may_need_pull = seen->has_pair_edit = false;
 }
 
 /* ---- what only the other simulators need ---- */

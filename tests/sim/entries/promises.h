@@ -7,6 +7,7 @@
  *     choice and the completion of an installation after a crash are exempt.
  *  2. Sync reloads only files that have passed the check, unless they have changed since that check.
  *  3. A revision is published, installed and reverted wholly or not at all within an entry, also across crashes.
+ *     Files in conflict are exempt.
  *  4. At rest, no entry lacks a change that would pass the check. If separate entries keep each other from a valid
  *     change, they name the command that joins them, and that command ends the hold.
  *  5. No other entry's check, test or pause delays a revocation.
@@ -32,6 +33,10 @@ bool promises_is_level(const struct machine *machine);
 
 /* A person has changed a file on the machine. */
 void promises_see_edit(const struct machine *machine, const char *name);
+/* Call it before a person changes the pair on the machine. */
+void promises_expect_pair_edit(const struct machine *machine);
+/* With a test, a failed reload rejects the change, which then needs a pull. */
+void promises_see_failing_reload(const struct machine *machine);
 void promises_see_revocation(const char *key);
 /* The node asks all entries of the machine. */
 void promises_ask(struct machine *machine);

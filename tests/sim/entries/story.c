@@ -56,12 +56,17 @@ static void story_command(struct machine *machine, const struct command *command
 	story_finish(machine);
 }
 
-static void story_add(struct machine *machine, const char *name)
+static void story_start_add(struct machine *machine, const char *name)
 {
 	struct invocation *invocation = story_start(machine, &cmd_sync_add, name);
 	invocation->checks[0] = "app -t";
 	invocation->reloads[0] = "app -s reload";
 	invocation->tests[0] = world.setup.has_test ? "app ping" : NULL;
+}
+
+static void story_add(struct machine *machine, const char *name)
+{
+	story_start_add(machine, name);
 	story_finish(machine);
 }
 
@@ -192,19 +197,33 @@ static void story_edit_pair(struct machine *machine)
 	const char *texts[2];
 	if (machine->entries->synced.part_count != ENTRIES_MAX)
 		return;
+	promises_expect_pair_edit(machine);
 	story_make_pair(disk_text(&machine->disk, view_path(PAIR_LEFT)), texts);
 	story_edit(machine, PAIR_LEFT, texts[0]);
 	story_edit(machine, PAIR_RIGHT, texts[1]);
 }
 
-/* Somebody pauses a path, tries an edit with a reload of their own, and takes it back. */
+static bool story_syncs_main(struct machine *machine)
+{
+	for (EACH_ENTRY(entry, machine))
+		if (parts_include(&entry->synced, view_path("/main")))
+			return true;
+	return false;
+}
+
+/* Somebody pauses a path, tries an edit with a reload of their own, and takes it back. Sync cannot know of an edit that
+ * is gone before a round has seen it. */
 static void story_experiment(struct machine *machine)
 {
+	if (!story_syncs_main(machine))
+		return;
 	story_command(machine, &cmd_sync_pause, "/main");
 	const char *text = disk_text(&machine->disk, view_path("/main"));
 	story_edit(machine, "/main", story_with_option(text));
 	service_load(machine);
-	processes_run(world_between_ms(1, 3000));
+	do
+		processes_run(world_between_ms(1500, 3000));
+	while (!processes_are_idle());
 	story_edit(machine, "/main", text);
 	story_command(machine, &cmd_sync_resume, "/main");
 }
@@ -219,11 +238,14 @@ static void story_pause_path(struct machine *machine)
 static void story_slow_command(struct machine *machine)
 {
 	machine->next_command_ns = world_one_in(4) ? SHELL_SECONDS_MAX * SECONDS : world_between_ms(200, 3000);
+	if (machine->next_command_ns == SHELL_SECONDS_MAX * SECONDS)
+		promises_see_failing_reload(machine);
 }
 
 static void story_refuse_reloads(struct machine *machine)
 {
 	machine->has_broken_reload = !machine->has_broken_reload;
+	promises_see_failing_reload(machine);
 }
 
 static void story_crash(struct machine *machine)
@@ -242,34 +264,43 @@ static void story_cut_power(struct machine *machine)
 	machine_start_service(machine);
 }
 
-static void story_join(struct machine *machine)
+/* The path then differs from the cluster's, as after an edit, until it is added again. */
+static void story_remove_path(struct machine *machine)
 {
-	story_command(machine, &cmd_sync_add, NULL);
+	if (world.setup.has_test)
+		return;
+	story_command(machine, &cmd_sync_remove, "/main");
+	promises_see_edit(machine, "/main");
 }
 
 /* A crash at any step of a join leaves either the old entries or the new one. */
 static void story_crash_in_join(struct machine *machine)
 {
-	story_start(machine, &cmd_sync_add, NULL);
+	story_start_add(machine, NULL);
 	processes_ambush(SECONDS, machine, 1 + world_below(60));
 	(world_one_in(2) ? story_crash : story_cut_power)(machine);
 }
 
 /* ---- the administrator ---- */
 
+static bool story_is_quiet(void)
+{
+	bool is_level = true;
+	for (EACH_MACHINE(machine))
+		for (EACH_ENTRY(entry, machine))
+			is_level &= entry->report->state == ETCFS__CONTROL__FOLLOWED_STATE__done;
+	return processes_are_idle() && world.now_ns >= world.changed_ns + (is_level ? SECONDS : STORY_QUIET_NS);
+}
+
+/* A worker is also idle for a moment between two rounds, so one look is not enough. */
 static void story_wait(void)
 {
 	int64_t until_ns = world.now_ns + 30 * STORY_QUIET_NS;
-	bool is_level;
-	do {
-		processes_run(2 * SECONDS);
+	for (unsigned looks = 0; looks < 2; looks = story_is_quiet() ? looks + 1 : 0) {
+		processes_run(1300 * MS);
 		if (world.now_ns > until_ns)
 			world_fail(PROMISE_VALID_ARRIVES, "the machines never come to rest");
-		is_level = true;
-		for (EACH_MACHINE(machine))
-			for (EACH_ENTRY(entry, machine))
-				is_level &= entry->report->state == ETCFS__CONTROL__FOLLOWED_STATE__done;
-	} while (!processes_are_idle() || world.now_ns < world.changed_ns + (is_level ? SECONDS : STORY_QUIET_NS));
+	}
 }
 
 static void story_settle(void)
@@ -286,11 +317,12 @@ static void story_end_faults(struct machine *machine)
 	machine->next_command_ns = 0;
 	world.changed_ns = world.now_ns;
 	for (EACH_ENTRY(entry, machine)) {
-		if (entry->synced.is_paused) {
-			story_command(machine, &cmd_sync_resume, NULL);
-			return;
-		}
+		const struct synced synced = entry->synced;
+		if (synced.is_paused)
+			story_command(machine, &cmd_sync_resume, synced.path + strlen(world.setup.path));
 	}
+	if (!story_syncs_main(machine))
+		story_add(machine, "/main");
 }
 
 static void story_fix_cluster(void)
@@ -324,7 +356,7 @@ static void story_repair(void)
 		story_settle();
 		for (EACH_MACHINE(machine)) {
 			if (story_reports(machine, "etcfs sync add")) {
-				story_join(machine);
+				story_command(machine, &cmd_sync_add, NULL);
 				story_settle();
 			}
 			if (!promises_is_level(machine))
@@ -385,7 +417,8 @@ static void story_burst(void)
 	    story_change_defaults, story_change_defaults, story_change_directory, story_revoke,
 	    story_revoke,          story_edit_single,     story_edit_pair,        story_experiment,
 	    story_pause_path,      story_slow_command,    story_refuse_reloads,   story_crash,
-	    story_cut_power,       promises_ask,          promises_ask,           story_crash_in_join};
+	    story_cut_power,       promises_ask,          promises_ask,           story_crash_in_join,
+	    story_remove_path};
 	for (unsigned left = 2 + world_below(6); left > 0; left--) {
 		struct machine *machine = &machines[world_below((unsigned)machine_count)];
 		if (world_one_in(2))
