@@ -268,6 +268,8 @@ def a_rebuilt_member_is_not_done_until_it_syncs_or_gives_up_each_path(site):
     paths = "/etc/app /etc/db /etc/web"
     with _following(site, 3, "mkdir app db web; touch app/main db/main web/main", "", paths) as (a, _, c):
         n1, n2, n3 = site
+        c.sh("mkdir two; touch two/a two/b; etcfs sync add /etc/two/a /etc/two/b --reload /bin/true")
+        until(lambda: b"/etc/two/b" in (n1.data / "rosters").read_bytes(), ARRIVAL_SECONDS, "n1 knows the joined paths")
         until(lambda: (n1.data / "rosters").read_bytes().count(b"/etc/web") == 2, ARRIVAL_SECONDS, "n1 knows")
         restart(n1)
         c.kill()
@@ -289,6 +291,10 @@ def a_rebuilt_member_is_not_done_until_it_syncs_or_gives_up_each_path(site):
             expect("still waiting for n3: /etc/app: the machine has not synced" in said, f"--wait says why: {said}")
             c.sync("add --yes /etc/app")
             expect(waiting.wait() == 0, "and it goes on waiting")
+        c.sync("add /etc/two/a")
+        _rollout(n2, f"{WAIT} /two/a")
+        _rollout(n2, "--timeout 1ms /two/b", 1)
+        c.sync("add /etc/two/b")
         _rollout(n2, "--timeout 1ms /db", 1)
         c.sync("remove /etc/db")
         _rollout(n3, "--forget /web")
