@@ -16,7 +16,8 @@ constexpr unsigned TURNS_REPEATS_MAX = 2;
 
 static bool turns_is_revocation(const struct name *name)
 {
-	return name_is_copied(name) && (name->decision.is_revocation || name->decision.removal != REMOVAL_NONE);
+	return name_is_copied(name) && !name_is_done(name) &&
+	       (name->decision.is_revocation || name->decision.removal != REMOVAL_NONE);
 }
 
 static bool turns_is_incoming_revocation(const struct name *name)

@@ -18,10 +18,8 @@ static struct seen {
 	int64_t edited_ns;
 	bool may_need_pull, has_pair_edit; /* since the machine last had the cluster's files */
 	bool has_whole_pair;               /* after its last complete installation */
-	/* The last moments at which any installation, and one that needs no turn, was known to be running. */
-	int64_t installed_ns, forced_ns;
-	const struct process *installer; /* NULL: none is running */
-	bool is_forcing;
+	unsigned running, forcing;         /* installations that have not ended, and those of them that need no turn */
+	int64_t forced_ns;                 /* when the last one of these ended */
 	const struct process *revoker; /* Its last check has passed without the revoked key, which is still on disk. */
 	int64_t asked_ns, asked_revision;
 } seens[3];
@@ -162,7 +160,7 @@ static bool name_is_pulled(const struct name *name)
 static bool except_overtaken(const struct seen *seen)
 {
 	return seen->edited_ns >= current->check_began_ns || seen->forced_ns >= current->check_ended_ns ||
-	       seen->is_forcing;
+	       seen->forcing != 0;
 }
 
 static void check_installation(const struct install *install, struct view before, bool must_stay_valid)
@@ -196,14 +194,13 @@ WRAP(void, install_finish, struct install *install)
 	                            : install->synced->part_count != 0 ? "joined"
 	                                                               : "separate");
 	world_trace(current->machine->label, "installs files of %s", install->synced->path);
-	seen->installer = current;
-	seen->is_forcing |= is_forced;
+	seen->running++;
+	seen->forcing += is_forced;
 	real_install_finish(install);
 	check_installation(install, before, !is_forced && !is_pulled);
-	seen->installer = seen->installer != current ? seen->installer : NULL;
-	seen->installed_ns = world.now_ns;
+	seen->running--;
 	seen->forced_ns = is_forced ? world.now_ns : seen->forced_ns;
-	seen->is_forcing &= !is_forced;
+	seen->forcing -= is_forced;
 }
 
 /* ---- checks and reloads ---- */
@@ -221,7 +218,7 @@ void checker_see_passed_check(struct machine *machine, struct view files)
 /* Nothing can keep the files from changing between a check and the moment at which the service reads them. */
 static bool except_changed_since_check(const struct seen *seen)
 {
-	return seen->edited_ns >= current->check_began_ns || seen->installer != NULL ||
+	return seen->edited_ns >= current->check_began_ns || seen->running != 0 ||
 	       seen->forced_ns >= current->check_ended_ns;
 }
 
@@ -338,8 +335,7 @@ static void check_entry_at_rest(struct machine *machine, const struct entry *ent
 void promises_check_rest(struct machine *machine)
 {
 	struct seen *seen = seen_of(machine);
-	seen->installer = NULL;
-	seen->is_forcing = false;
+	seen->running = seen->forcing = 0; /* a crash has cut them short */
 	if (disk_find(&machine->disk, view_path(FOREIGN_NAME)) != NULL ||
 	    strcmp(disk_text(&machine->disk, view_path(OWN_NAME)), machine->label) != 0 ||
 	    disk_find(&machine->disk, world.setup.path)->now.mode != (S_IFDIR | 0751))
