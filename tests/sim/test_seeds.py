@@ -59,7 +59,8 @@ def rollouts(seeds):
 
 
 def entries(seeds):
-    seeds.run("tests/sim/entries/sim", [], ["", "--bugs"])
+    """In the single seed, another entry installs files during the check before the reload of a revocation."""
+    seeds.run("tests/sim/entries/sim", ["--seed 100856"], ["", "--bugs"])
 
 
 def main(find_changes):

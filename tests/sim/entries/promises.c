@@ -13,6 +13,7 @@ constexpr size_t PASSED_MAX = 4096;
 
 static struct seen {
 	struct view loaded;
+	bool may_owe_reload;         /* Removing a path also forgets that its reload is due. */
 	uint64_t passed[PASSED_MAX]; /* the hashes of all trees that have passed the check */
 	size_t passed_count;
 	int64_t edited_ns;
@@ -114,6 +115,11 @@ void promises_see_edit(const struct machine *machine, const char *name)
 	seen->has_pair_edit |= strcmp(name, PAIR_LEFT) == 0;
 }
 
+void promises_see_removal(const struct machine *machine)
+{
+	seen_of(machine)->may_need_pull = seen_of(machine)->may_owe_reload = true;
+}
+
 void promises_expect_pair_edit(const struct machine *machine)
 {
 	const struct view changes = view_changes(promises_machine_files(machine), promises_cluster_files());
@@ -211,7 +217,8 @@ void checker_see_passed_check(struct machine *machine, struct view files)
 	world_trace(machine->label, "the check of %s has passed", current->synced.path ?: "a command");
 	check(seen->passed_count < PASSED_MAX);
 	seen->passed[seen->passed_count++] = view_hash(files);
-	if (machine_has_revoked_key(machine) && strstr(view_get(files, KEYS_NAME).content, revoked_key) == NULL)
+	if (machine_has_revoked_key(machine) &&
+	    strcmp(view_get(files, KEYS_NAME).content, view_get(promises_cluster_files(), KEYS_NAME).content) == 0)
 		seen->revoker = current;
 }
 
@@ -290,10 +297,11 @@ static void check_done(struct machine *machine)
 		return;
 	world_count("answer", "done");
 	const struct view files = promises_cluster_files();
-	const char *lie = !promises_is_level(machine)                    ? "lacks the cluster's files"
-	                  : !view_is_valid(files)                        ? "has files that fail the check"
-	                  : view_changes(seen->loaded, files).count != 0 ? "runs other files"
-	                                                                 : NULL;
+	bool is_stale = view_changes(seen->loaded, files).count != 0 && !seen->may_owe_reload;
+	const char *lie = !promises_is_level(machine) ? "lacks the cluster's files"
+	                  : !view_is_valid(files)     ? "has files that fail the check"
+	                  : is_stale                  ? "runs other files"
+	                                              : NULL;
 	if (lie != NULL)
 		world_fail(PROMISE_DONE_IS_TRUE, "%s is done, but %s", machine->label, lie);
 }
@@ -342,6 +350,7 @@ void promises_check_rest(struct machine *machine)
 		world_fail(PROMISE_ONLY_PARTS, "the common directory of %s has changed", machine->label);
 	for (EACH_ENTRY(entry, machine))
 		check_entry_at_rest(machine, entry);
+	seen->may_owe_reload &= view_changes(seen->loaded, promises_machine_files(machine)).count != 0;
 	if (promises_is_level(machine))
 		seen->may_need_pull = seen->has_pair_edit = false;
 }

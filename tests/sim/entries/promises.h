@@ -33,6 +33,8 @@ bool promises_is_level(const struct machine *machine);
 
 /* A person has changed a file on the machine. */
 void promises_see_edit(const struct machine *machine, const char *name);
+/* A path has been removed, so the machine can fall behind until it is added again. */
+void promises_see_removal(const struct machine *machine);
 /* Call it before a person changes the pair on the machine. */
 void promises_expect_pair_edit(const struct machine *machine);
 /* With a test, a failed reload rejects the change, which then needs a pull. */

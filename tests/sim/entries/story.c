@@ -264,13 +264,12 @@ static void story_cut_power(struct machine *machine)
 	machine_start_service(machine);
 }
 
-/* The path then differs from the cluster's, as after an edit, until it is added again. */
 static void story_remove_path(struct machine *machine)
 {
 	if (world.setup.has_test)
 		return;
 	story_command(machine, &cmd_sync_remove, "/main");
-	promises_see_edit(machine, "/main");
+	promises_see_removal(machine);
 }
 
 /* A crash at any step of a join leaves either the old entries or the new one. */
