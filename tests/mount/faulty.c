@@ -120,6 +120,16 @@ enum err faulty_object_stat(const struct object *object, struct stat *ret_stat)
 	return real_object_stat(object, ret_stat);
 }
 
+uint32_t real_concealed_checksum(void) __asm__("__real_concealed_checksum");
+uint32_t faulty_concealed_checksum(void) __asm__("__wrap_concealed_checksum");
+
+/* A moment after its start, a daemon notices the cluster's owners, and drops all attributes. That would hide the bug
+ * from a test that does not look at once. */
+uint32_t faulty_concealed_checksum(void)
+{
+	return HAS_BUG(ATTRIBUTES_OUTLIVE_CRASH) ? 0 : real_concealed_checksum();
+}
+
 size_t real_store_apply(struct store *store, const struct store_entry *entries, size_t count, const bool *wanted,
                         struct kv_result **ret_results) __asm__("__real_store_apply");
 size_t faulty_store_apply(struct store *store, const struct store_entry *entries, size_t count, const bool *wanted,

@@ -202,7 +202,7 @@ tests_mount_faulty_CPPFLAGS = $(AM_CPPFLAGS) $(FUSE3_CFLAGS) -DPLANT_BUGS
 tests_mount_faulty_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=init_asked,--wrap=object_stat,--wrap=store_apply,--wrap=clock_wall_ns,--wrap=fuse_reply_statfs \
 	-Wl,--wrap=replay_lookup,--wrap=replay_changed,--wrap=inflight_remove,--wrap=fuse_reply_buf,--wrap=helper_do \
-	-Wl,--wrap=clock_gettime \
+	-Wl,--wrap=clock_gettime,--wrap=concealed_checksum \
 	-Wl,--wrap=backlog_ask_again,--wrap=replica_open,--wrap=replica_start,--wrap=recovery_load,--wrap=cache_start \
 	-Wl,--wrap=op_lock_release,--wrap=open_tree,--wrap=outer_answer,--wrap=swap_put_on_top,--wrap=cached_names_new
 tests_mount_faulty_LDADD = $(etcfsd_LDADD)
