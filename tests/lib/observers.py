@@ -59,14 +59,17 @@ class ObservedCluster(SteadyCluster):
     def _prepare_members(self):
         self.cert("init")
         for node in self:
-            self.cert("node", node.name, *{node.host} - {"127.0.0.1"})
-            self._give(node, node.name)
+            self.issue_certificate(node)
             self._listen(node, self.more_ports.take())
             node.scheme = "https"
         for node, zone in zip(self, self.zones):
             node.options["zone"] = zone
         for node in self:
             node.options["initial_cluster"] = ",".join(member.peer for member in self)
+
+    def issue_certificate(self, member):
+        self.cert("node", member.name, *{member.host} - {"127.0.0.1"})
+        self._give(member, member.name)
 
     def __exit__(self, kind, *rest):
         self.nodes = self.observers[::-1] + self.nodes
@@ -81,7 +84,7 @@ class ObservedCluster(SteadyCluster):
         return sh(f"'{BUILDDIR / 'etcfs'}' cert {' '.join(words)}", cwd=self.folder)
 
     def _give(self, node, name):
-        node.certificates = shutil.copytree(self.certificates / name, node.folder / "certificates")
+        node.certificates = shutil.copytree(self.certificates / name, node.folder / "certificates", dirs_exist_ok=True)
         node.options["certificates"] = node.certificates
 
     @staticmethod

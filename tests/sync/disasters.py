@@ -54,6 +54,8 @@ def restore(cluster, backup):
         node.kill()
         node.clean()
         node.forget()
+    for node in cluster.nodes[1:]:  # The restore ends their old certificates.
+        cluster.issue_certificate(node)
     cluster[1].options.update(initial_cluster=None, listen_peer_urls=cluster[1].peer_url, restore=backup)
     for node in cluster:
         node.ensure_running()
