@@ -214,6 +214,8 @@ def restored(site):
     site.start_nodes(site[1])
     for node in site[2], site[3]:
         node.options.update(initial_cluster=None, join=site[1].peer_url, listen_peer_urls=node.peer_url)
+        sh(f"'{BUILDDIR}/etcfs' cert node --dir {site.made} {node.name} {node.host}")  # The old one has ended.
+    sh(f"chown -R {DAEMON} n2", site.made)
     site.start_nodes(site[2], site[3])
     site.wait_voters(*site)
 
