@@ -174,17 +174,32 @@ static void resolve_unclean(struct resolver *resolver, const char *clean)
 	resolver->key = is_key ? word : clean;
 }
 
+static const char *resolve_key_inside(const struct synced *synced, const char *path, struct arena *arena)
+{
+	const char *rest = synced_rest(synced->path, path);
+	return rest != NULL ? arena_format(arena, "%s%s", synced->key, rest) : NULL;
+}
+
+/* For a directory below /etc that contains the synced path. NULL: the key has no such directory. */
+static const char *resolve_key_above(const struct synced *synced, const char *path, struct arena *arena)
+{
+	const char *directory = path_clean(path, arena), *rest = synced_rest(directory, synced->path);
+	if (rest == NULL || strcmp(directory, "/etc") == 0 || strlen(rest) >= strlen(synced->key))
+		return NULL;
+	size_t size = strlen(synced->key) - strlen(rest);
+	return strcmp(synced->key + size, rest) == 0 ? arena_dup_string(arena, bytes_of(synced->key, size)) : NULL;
+}
+
 /* A path in /etc that this machine does not sync has the key that the members give it. */
-static enum cli_exit resolve_by_members(struct resolver *resolver, const char *path)
+static enum cli_exit resolve_by_members(struct resolver *resolver, struct member_paths paths, const char *path,
+                                        typeof(resolve_key_inside) *find_key)
 {
 	struct arena *arena = resolver->arena;
-	const struct member_paths paths = member_paths_read(&resolver->lookup, arena);
 	const char *first = NULL;
 	for (const struct member_path *other = paths.all; other < paths.all + paths.count; other++) {
-		const char *rest = synced_rest(other->synced.path, path);
-		if (rest == NULL)
+		const char *key = find_key(&other->synced, path, arena);
+		if (key == NULL)
 			continue;
-		const char *key = arena_format(arena, "%s%s", other->synced.key, rest);
 		if (first != NULL && strcmp(key, resolver->key) != 0)
 			return command_fail(
 			    EXIT_USAGE, "%s is the key %s on %s, but %s on %s; specify one of these keys", path,
@@ -223,15 +238,26 @@ static enum cli_exit resolve_refuse_etc(struct resolver *resolver, const char *p
 	    path, resolve_guess_key(&present, path));
 }
 
+/* A directory above synced paths, such as that of joined ones, can be read and awaited. It cannot be changed, because
+ * nobody would receive its other files. */
+static enum cli_exit resolve_in_etc(struct resolver *resolver, const char *path)
+{
+	const struct member_paths paths = member_paths_read(&resolver->lookup, resolver->arena);
+	TRY_EXIT(resolve_by_members(resolver, paths, path, resolve_key_inside));
+	if (resolver->key != NULL || resolver->rules.is_in_backup)
+		return EXIT_OK;
+	if (resolver->rules.changes)
+		return resolve_refuse_etc(resolver, path);
+	bool may_be_above = paths.count != 0 && resolve_look_up(resolver, path) == ERR_NOT_FOUND;
+	return may_be_above ? resolve_by_members(resolver, paths, path, resolve_key_above) : EXIT_OK;
+}
+
 static enum cli_exit resolve_absolute(struct resolver *resolver)
 {
 	const char *clean = resolve_clean(resolver->word, resolver->arena);
 	bool is_in_etc = synced_rest("/etc", clean) != NULL && !resolver->rules.ignores_members;
-	if (is_in_etc && resolver->key == NULL) {
-		TRY_EXIT(resolve_by_members(resolver, clean));
-		if (resolver->key == NULL && resolver->rules.changes && !resolver->rules.is_in_backup)
-			TRY_EXIT(resolve_refuse_etc(resolver, clean));
-	}
+	if (is_in_etc && resolver->key == NULL)
+		TRY_EXIT(resolve_in_etc(resolver, clean));
 	if (resolver->rules.cleans)
 		resolve_unclean(resolver, clean);
 	return EXIT_OK;

@@ -39,6 +39,17 @@ def a_member_that_does_not_sync_a_path_finds_its_key(site):
         expect(not (site[2] / "staging/app/main").exists() and not (site[2] / "etc").exists(), "nothing is in /etc")
 
 
+def the_directory_of_synced_paths_can_be_read_but_not_changed(site):
+    with site.machines(2) as (a, b):
+        a.sh(f"{APP}; etcfs sync add /etc/app/available /etc/app/enabled {CHECK}")
+        _serve(a, "/etc/app/enabled")
+        for machine in a, b:
+            expect("/app/available/site" in machine.sh("etcfs log /etc/app/"), "the history is that of the key")
+            machine.sh("etcfs rollout --wait /etc/app")
+        said = b.sh("mkdir checkout; etcfs apply --to /etc/app checkout", status=2)
+        expect("probably /app." in said, said)
+
+
 def a_path_that_members_sync_differently_is_refused(site):
     with site.machines(3) as (a, b, c):
         for machine, key in (a, "/blue"), (b, "/green"):
