@@ -136,7 +136,6 @@ enum err joining_run(const struct synced_list *members, const struct synced *joi
 	for (const struct synced *member = members->all; member < members->all + members->count; member++) {
 		if (member->part_count != 0)
 			continue;
-		lost_forget(member);
 		unlink(arena_format(&arena, SYNCED_DIRECTORY "/%s", member->file));
 		/* If this fails, the next `add` of the path by itself removes the state. */
 		[[maybe_unused]] enum err ignored = round_forget(member, ROUND_WAITS, ret_problem);

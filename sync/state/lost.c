@@ -13,6 +13,8 @@
 void lost_expect(const struct synced *synced)
 {
 	AUTO_ARENA struct arena arena = {0};
+	for (size_t at = 0; at < synced->part_count; at++) /* It may have been lost while it was an entry by itself. */
+		lost_forget(&synced->parts[at]);
 	if (synced->mistake == NULL)
 		mknod(arena_format(&arena, STATE_DIRECTORY "/%s" LOST_SUFFIX, synced->file), S_IFREG | 0600, 0);
 }

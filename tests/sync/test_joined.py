@@ -147,6 +147,14 @@ def a_new_machine_gets_both_halves(site):
         until(lambda: a.sync("export --from n1", status=None) == a.sync("export"), ARRIVAL_SECONDS, "it is stored")
 
 
+def an_import_brings_back_lost_paths_as_joined_ones(site):
+    with site.machines(1) as (a,):
+        a.sh(FILES)
+        _write_separately(a, "reload = /bin/true")
+        a.sh("etcfs sync export >$ROOT/list; rm etcfs-sync/etc:*; etcfs sync import $ROOT/list")
+        expect(a.sync("export") == (a.root / "list").read_text(), "the separate entries do not count as lost")
+
+
 def an_import_deletes_no_path_that_the_cluster_lacks(site):
     with site.machines(2) as (a, b):
         for machine in a, b:
