@@ -375,7 +375,7 @@ def a_oneshot_unit_is_run(way):
     way.install(f"/etc/systemd/system/{service.name}.service",
                 f"[Service]\nType=oneshot\nEnvironment=NAME=%N DIR={service.folder}\nExecStart=/opt/load start\n")
     service.run("systemctl daemon-reload")
-    service.add("true")
+    service.add("true", restarts=not way.is_copy)  # `service add` insists on that for a unit that cannot reload
     service.save("second")
     service.run("etcfs rollout --wait /NAME && grep -x second /run/NAME.loaded")
     service.save("crash")

@@ -180,6 +180,15 @@ def a_temporary_file_of_the_service_causes_no_endless_reloads(site):
         expect(_count(a, "reloads") <= 5, f"the reloads have ended after {_count(a, 'reloads')}")
 
 
+def an_edit_during_a_failed_test_does_not_hold_the_correction(site):
+    reload = "! grep typo /etc/app/main || { echo edit >>/etc/app/main; false; }"
+    with site.syncing(1, APP, f"--reload '{reload}' --test true") as (a,):
+        save(site[1] / "app/main", "typo\n")
+        a.wait_cause("/etc/app/main", "change-failed-test")
+        save(site[1] / "app/main", "better\n")
+        a.wait_for("app/main", "better\n")
+
+
 def a_standby_takes_only_what_an_active_machine_has_passed(site):
     with site.syncing(2, APP, PAIRED) as (active, standby):
         standby.sh("touch $ROOT/off")
