@@ -96,6 +96,7 @@ struct reload {
 	struct problem failure; /* of the last run */
 	struct tee output;      /* the same */
 	uint32_t checksum;      /* of the files before the last run */
+	uint64_t sent_ms;       /* when the last job was sent, by clock_steady_ms(); 0: none was */
 	uint64_t retry_ms;      /* the pause after the last run, if it has failed */
 	enum watcher_trouble trouble;
 	struct problem trouble_text;
@@ -188,7 +189,9 @@ static void reload_find_trouble(struct reload *reload)
 	}
 	bool may_have_failed = reload->target.unit != NULL && reload->state == WATCHER_DONE && reload->due == DUE_NEVER;
 	const char *failure =
-	    may_have_failed ? job_look(reload->target.unit, (struct job_moment){0}, &arena).failure : NULL;
+	    may_have_failed
+	        ? job_look(reload->target.unit, (struct job_moment){.steady_ms = reload->sent_ms}, &arena).failure
+	        : NULL;
 	reload_set_trouble(reload, failure != NULL ? TROUBLE_FAILED : TROUBLE_NONE, failure);
 }
 
@@ -317,6 +320,7 @@ static bool reload_revive(struct reload *reload)
 static void reload_note_job(struct reload *reload, const struct job_result *result)
 {
 	static const enum watcher_state states[] = {[JOB_DONE] = WATCHER_DONE,
+	                                            [JOB_REFUSED] = WATCHER_DONE, /* reload_find_trouble() reports it */
 	                                            [JOB_PENDING] = WATCHER_PENDING,
 	                                            [JOB_STUCK] = WATCHER_STUCK,
 	                                            [JOB_FAILED] = WATCHER_RELOAD_FAILED};
@@ -351,7 +355,7 @@ static bool reload_run_unit(struct reload *reload, enum freshness freshness)
 	const struct local_service *service = &reload->service;
 	struct reload_target target = reload->target;
 	if (sent_has(target.unit, reload->path, reload->followed.checksum)) {
-		const struct job_result result = job_resume(target.unit, reload_name_job(reload, &arena), &arena);
+		const struct job_result result = job_resume(target.unit, reload_name_job(reload, &arena), 0, &arena);
 		reload_note_job(reload, &result);
 		return true;
 	}
@@ -361,12 +365,15 @@ static bool reload_run_unit(struct reload *reload, enum freshness freshness)
 	else if (service->name != NULL) /* The record must not stand for the files that the service reads next. */
 		services_forget_start(service->name);
 	sent_note(target.unit, reload->path, reload->followed.checksum);
+	uint64_t sent_ms = clock_steady_ms();
 	const struct job_result result = job_run(&target, reload_name_job(reload, &arena), &arena);
-	if (result.status == JOB_DEFERRED)
+	if (result.status == JOB_DEFERRED) {
 		sent_forget(target.unit, reload->path);
-	else
-		reload_note_job(reload, &result);
-	return result.status != JOB_DEFERRED;
+		return false;
+	}
+	reload->sent_ms = target.request.verb != VERB_NONE ? sent_ms : 0;
+	reload_note_job(reload, &result);
+	return true;
 }
 
 /* Runs the checks, and then the reload. False: something has changed in between, so begin again.
@@ -511,7 +518,8 @@ static void reload_rest(struct reload *reload)
 static void reload_poll_job(struct reload *reload)
 {
 	AUTO_ARENA struct arena arena = {0};
-	const struct job_result result = job_resume(reload->target.unit, reload_name_job(reload, &arena), &arena);
+	const struct job_result result =
+	    job_resume(reload->target.unit, reload_name_job(reload, &arena), reload->sent_ms, &arena);
 	if (result.status == (reload->state == WATCHER_PENDING ? JOB_PENDING : JOB_STUCK))
 		return;
 	reload_note_job(reload, &result);

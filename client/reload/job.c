@@ -68,10 +68,11 @@ static const char *job_describe(const char *unit, enum reload_failure failure, s
 
 static const char *job_describe_old_workers(const char *unit, struct arena *arena)
 {
-	return arena_format(arena,
-	                    "%s has started no new workers, so it still uses its old files: see its error log; some "
-	                    "changes need 'systemctl restart %s'",
-	                    unit, unit);
+	return arena_format(
+	    arena,
+	    "%s has started no new workers, so it still uses its old files: see its error log, and then "
+	    "correct the change, or run 'systemctl restart %s'",
+	    unit, unit);
 }
 
 /* ---- questions ---- */
@@ -169,8 +170,8 @@ struct job {
 	const char *name, *unit;
 	struct units parts;  /* as they were before the job */
 	const char *exited;  /* as in struct reload_target */
-	uint64_t sent_ms;    /* by the steady clock */
-	uint64_t workers_ms; /* until when a service may start its new workers; 0: none are expected */
+	uint64_t sent_ms;    /* by the steady clock; 0: no new workers are expected */
+	uint64_t workers_ms; /* how long they may take after the job */
 	struct arena *arena;
 };
 
@@ -202,9 +203,15 @@ static struct job_result job_of_decision(const struct job *job, const char *unit
 
 static struct job_result job_await_workers(const struct job *job, const struct unit *unit)
 {
-	for (; workers_are_old(unit->main_pid, job->sent_ms); poll(NULL, 0, JOB_WORKERS_POLL_MS))
-		if (clock_steady_ms() >= job->workers_ms)
-			return job_of_failure(job, "failed", job_describe_old_workers(unit->name, job->arena));
+	uint64_t until_ms = clock_steady_ms() + job->workers_ms - MIN(unit->state_age_ms, job->workers_ms);
+	for (; workers_are_old(unit->main_pid, job->sent_ms); poll(NULL, 0, JOB_WORKERS_POLL_MS)) {
+		if (clock_steady_ms() < until_ms)
+			continue;
+		struct job_result result =
+		    job_of_failure(job, "failed", job_describe_old_workers(unit->name, job->arena));
+		result.status = JOB_REFUSED;
+		return result;
+	}
 	return (struct job_result){.status = JOB_DONE};
 }
 
@@ -219,7 +226,7 @@ static struct job_result job_judge_one(const struct job *job, const char *name, 
 	}
 	result = job_of_decision(job, name,
 	                         name == job->unit ? policy_judge_reload(&unit, kind) : policy_judge_part(&unit, kind));
-	return result.status == JOB_DONE && job->workers_ms != 0 ? job_await_workers(job, &unit) : result;
+	return result.status == JOB_DONE && job->sent_ms != 0 ? job_await_workers(job, &unit) : result;
 }
 
 static enum reload_sent job_kind(const struct job *job, const struct unit *before)
@@ -253,10 +260,15 @@ static struct job_result job_observe(const struct job *job, enum reload_sent kin
 	return result;
 }
 
-struct job_result job_resume(const char *unit, const char *name, struct arena *arena)
+struct job_result job_resume(const char *unit, const char *name, uint64_t sent_ms, struct arena *arena)
 {
 	const struct unit now = unit_peek(unit, arena);
-	const struct job job = {.name = name, .unit = unit, .parts = job_peek_parts(&now, arena), .arena = arena};
+	const struct job job = {.name = name,
+	                        .unit = unit,
+	                        .parts = job_peek_parts(&now, arena),
+	                        .sent_ms = sent_ms,
+	                        .workers_ms = JOB_WORKERS_MS,
+	                        .arena = arena};
 	const struct job_result result = job_judge(&job, SENT_LONG_AGO);
 	return result.status == JOB_DONE ? job_observe(&job, SENT_LONG_AGO) : result;
 }
@@ -341,11 +353,11 @@ static struct job_result job_carry_out(struct job *job, const struct unit *unit,
                                        enum reload_action action)
 {
 	enum reload_sent kind = job_kind(job, unit);
-	job->sent_ms = clock_steady_ms();
+	uint64_t sent_ms = clock_steady_ms();
 	struct job_result result = job_send(job, unit, request, action);
-	uint64_t now_ms = clock_steady_ms();
-	if (result.status == JOB_DONE && request->verb != VERB_NONE)
-		job->workers_ms = now_ms + MIN(JOB_WORKERS_MS + 2 * (now_ms - job->sent_ms), RELOAD_RELOAD_MS_MAX);
+	bool is_accepted = result.status == JOB_DONE || result.shell.timed_out;
+	job->sent_ms = is_accepted && request->verb != VERB_NONE ? sent_ms : 0;
+	job->workers_ms = MIN(JOB_WORKERS_MS + 2 * (clock_steady_ms() - sent_ms), RELOAD_RELOAD_MS_MAX);
 	if (result.status == JOB_DONE)
 		return job_observe(job, kind);
 	const struct job_result judged = job_judge(job, result.shell.timed_out ? SENT_LONG_AGO : kind);

@@ -13,14 +13,17 @@ struct reload_target {
 enum job_status {
 	JOB_DONE,
 	JOB_DEFERRED, /* The unit is busy, so nothing was done. Begin again once job_must_wait() is false. */
-	JOB_PENDING,  /* systemd is still working on it. Call job_resume() until that is over, and do not repeat it. */
-	JOB_STUCK,    /* The same, but it is overdue, which is a failure. */
+	/* A failure: the service has kept its old files. Do not repeat the job, because HAProxy closes its ports for
+	 * two seconds at each attempt. job_resume() and job_look() notice when somebody has made it load them. */
+	JOB_REFUSED,
+	JOB_PENDING, /* systemd is still working on it. Call job_resume() until that is over, and do not repeat it. */
+	JOB_STUCK,   /* The same, but it is overdue, which is a failure. */
 	JOB_FAILED,
 };
 
 struct job_result {
 	enum job_status status;
-	struct shell_result shell; /* Its failure is NULL for the first three. */
+	struct shell_result shell; /* Its failure is NULL for JOB_DONE, JOB_DEFERRED and JOB_PENDING. */
 	uint64_t idle_ms;          /* for how long it has only waited at its end, to see whether the unit crashes */
 	const char *exited;        /* A unit list of those that have exited at this job, and so only look stopped. */
 };
@@ -43,8 +46,9 @@ struct reload_target job_parse(const char *reload);
 bool job_must_wait(const char *unit);
 /* `name` begins the text of a failure. It waits for systemd for at most SHELL_SECONDS_MAX. */
 struct job_result job_run(const struct reload_target *target, const char *name, struct arena *arena);
-/* Judges a job that was pending or stuck. It does not wait for the job. */
-struct job_result job_resume(const char *unit, const char *name, struct arena *arena);
+/* Judges a job that was pending, stuck or refused. It does not wait for the job. `sent_ms` is by the steady clock, and
+ * may be 0 if the caller finds a refusal with job_look(). */
+struct job_result job_resume(const char *unit, const char *name, uint64_t sent_ms, struct arena *arena);
 /* A check only protects a running service, and may even need one, for its socket or its RuntimeDirectory=. So after a
  * failed check, this starts the unit if it is down. The caller must know that the files have passed the check before.
  * Returns whether the unit then runs. */

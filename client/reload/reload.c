@@ -159,7 +159,8 @@ static void reload_add(struct reload_pass *pass, const char *reload, const char 
 	if (!has_failed)
 		unit_list_add(&memory->passed, reload_checksum(reload, pass->arena), pass->arena);
 	unit_list_merge(&memory->exited, next.exited, pass->arena);
-	if (next.status == JOB_PENDING || next.status == JOB_STUCK)
+	pass->all.is_running |= next.status == JOB_PENDING || next.status == JOB_STUCK;
+	if (next.status == JOB_PENDING || next.status == JOB_STUCK || next.status == JOB_REFUSED)
 		unit_list_add(&memory->pending, unit, pass->arena);
 }
 
@@ -208,7 +209,7 @@ static struct job_result reload_follow_up(const struct reload_pass *pass, const 
 {
 	if (unit == NULL || !unit_list_has(pass->before.pending, unit))
 		return (struct job_result){.status = JOB_DONE};
-	return job_resume(unit, reload_name(reload, pass->arena), pass->arena);
+	return job_resume(unit, reload_name(reload, pass->arena), pass->before.changed.steady_ms, pass->arena);
 }
 
 struct reload_result reload_run(const struct synced *synced, struct reload_memory *memory, struct arena *arena)

@@ -11,7 +11,7 @@ struct reload_memory {
 	/* To systemd, a unit that has exited with status 0 at its reload looks as if it was stopped on purpose. These
 	 * count as failed until all reloads succeed. */
 	const char *exited;
-	/* systemd is still working on the jobs of these units. */
+	/* systemd is still working on the jobs of these units, or their services have refused them. */
 	const char *pending;
 	/* While some reloads have failed or are pending: the checksums of all that have not failed, if one of these has
 	 * sent a job. The caller clears it when the files change. */
@@ -22,7 +22,8 @@ struct reload_memory {
 
 struct reload_result {
 	struct shell_result shell;
-	bool must_repeat; /* It has failed, and not just because a pending job is overdue. */
+	bool must_repeat; /* It has failed, and not just because a job is overdue or was refused. */
+	bool is_running;  /* systemd is still working on a job. */
 	uint64_t idle_ms; /* for how long it has only waited at its end, to see whether a unit crashes */
 };
 

@@ -236,14 +236,14 @@ static void commands_await_unit(struct round *round, const char *unit)
  * remains due, so the service repeats it after 4 seconds, and then at intervals that double up to a minute
  * (worker_rest_ms()). The first reload that succeeds ends the cause.
  *
- * A job that has succeeded, or that systemd is still working on, is not due, even if it is overdue or another reload
- * of the path has failed. Only a new change leads to another. */
+ * A job that has succeeded, that the service has refused, or that systemd is still working on, is not due, even if it
+ * is overdue or another reload of the path has failed. Only a new change leads to another. */
 static void commands_note_reload(struct round *round, const struct reload_result *result)
 {
 	struct state *state = &round->state;
 	const char *pending = commands_first_pending(round);
 	state->reload.ended_ns = clock_wall_ns() - (int64_t)(result->idle_ms * CLOCK_NS_PER_MS);
-	if (pending != NULL)
+	if (result->is_running)
 		state->reload.ended_ns += COMMANDS_PENDING_NS;
 	state->reload_is_due = result->must_repeat && state->units.passed == NULL;
 	round->reload_failure = result->shell.failure;
@@ -282,10 +282,14 @@ static void commands_run_reload(struct round *round)
 	}
 }
 
+/* A service that has refused its files is doing nothing, so an edit in the meantime is no output of the reload. */
 static void commands_resume_reload(struct round *round)
 {
+	int64_t ended_ns = round->state.reload.ended_ns;
 	const struct reload_result result = reload_resume(round->synced, &round->state.units, &round->arena);
 	commands_note_reload(round, &result);
+	if (!result.is_running && round->state.units.pending != NULL)
+		round->state.reload.ended_ns = ended_ns;
 }
 
 /* A unit that is starting may already have read the old files, so it is reloaded afterwards. The service does not block

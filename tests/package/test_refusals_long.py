@@ -58,6 +58,30 @@ def haproxy_refuses_a_port_that_is_in_use_and_a_test_reverts_that(server):
     server.run(f"{WAIT} /haproxy && curl -s 127.0.0.1:8081 | grep -x third")
 
 
+def a_refused_reload_is_not_repeated(server):
+    """HAProxy closes its ports for two seconds at each attempt. Sync and a watcher both reload it here."""
+    attempts = "wc -l </run/attempts"
+    server.run("mkdir /etc/systemd/system/haproxy.service.d && touch /run/attempts")
+    server.install("/etc/systemd/system/haproxy.service.d/count.conf",
+                   "[Service]\nExecReload=/bin/sh -c 'echo >>/run/attempts'\n")
+    server.run("systemctl daemon-reload")
+    server.install("/etc/haproxy/haproxy.cfg", HAPROXY.format(port=8081, text="first"))
+    server.run("systemctl restart haproxy nginx && etcfs sync add --yes /etc/haproxy --reload haproxy --test '' && "
+               f"{WAIT} /haproxy && mkdir /etc.d/watched && etcfs service add haproxy /watched && {WAIT} /watched")
+    before = int(server.run(attempts))
+    server.save("haproxy/haproxy.cfg", HAPROXY.format(port=80, text="second"))
+    for key in "haproxy", "watched":
+        for _ in range(3):
+            expect("no new workers" in (said := server.run(f"{WAIT} /{key}", 1)), said)
+        server.run("test -e /etc.d/watched/file || touch /etc.d/watched/file")
+    server.run("echo edit >/etc/haproxy/notes")
+    server.wait("grep edit /etc.d/haproxy/notes", "a local edit is still published")
+    server.run(f"! {WAIT} /haproxy")
+    expect(int(server.run(attempts)) == before + 3, f"one attempt for each change: {server.run(attempts)}")
+    server.run("systemctl stop nginx && systemctl reload haproxy")
+    server.wait(f"{WAIT} /haproxy && {WAIT} /watched && curl -s 127.0.0.1 | grep -x second", "the failure has ended")
+
+
 def a_new_port_of_sshd_is_not_done_while_its_socket_listens(server):
     server.run("systemctl disable --now ssh && systemctl enable --now ssh.socket && systemctl start ssh && "
                f"etcfs sync add --yes /etc/ssh/sshd_config --reload 'systemctl restart ssh' && {WAIT} /ssh/sshd_config")
@@ -69,7 +93,7 @@ def a_new_port_of_sshd_is_not_done_while_its_socket_listens(server):
 
 if __name__ == "__main__":
     run_groups(*(Group(functools.partial(Server, 1, suite), nginx_refuses_a_new_key_for_a_zone_until_it_is_restarted,
-                       haproxy_refuses_a_port_that_is_in_use_and_a_test_reverts_that,
+                       haproxy_refuses_a_port_that_is_in_use_and_a_test_reverts_that, a_refused_reload_is_not_repeated,
                        a_new_port_of_sshd_is_not_done_while_its_socket_listens, label=suite, jobs=1)
                  for suite in ("bookworm", "trixie")),
                needs=["ip", "nsenter", "unshare", "mmdebstrap"], prepare=need_control_groups)
