@@ -119,6 +119,17 @@ bool job_is_stopped(const char *name)
 	return (is_idle_wrapper || policy_unit_is_stopped(&unit)) && !job_has_part(parts, job_part_is_active);
 }
 
+bool job_has_changed_between(const char *name, uint64_t from_us, uint64_t to_us)
+{
+	AUTO_ARENA struct arena arena = {0};
+	const struct unit unit = unit_peek(name, &arena);
+	const struct units parts = unit_peek_parts(&unit, &arena);
+	bool has_changed = unit.changed_us > from_us && unit.changed_us <= to_us;
+	for (size_t at = 0; at < parts.count; at++)
+		has_changed |= parts.all[at].changed_us > from_us && parts.all[at].changed_us <= to_us;
+	return has_changed;
+}
+
 static struct job_sight job_look_at(const struct unit *unit, struct job_moment since, struct arena *arena)
 {
 	const struct reload_decision decision = policy_look(unit, since.systemd_us);

@@ -58,5 +58,7 @@ bool job_revive(const struct reload_target *target);
 struct job_sight job_look(const char *unit, struct job_moment since, struct arena *arena);
 /* Whether the unit is stopped on purpose. For one that has parts, these decide. */
 bool job_is_stopped(const char *unit);
+/* Whether the unit or one of its parts has last changed its state in this time, by systemd's clock. */
+bool job_has_changed_between(const char *unit, uint64_t from_us, uint64_t to_us);
 /* Whether one of these processes belongs to the unit or its parts. */
 bool job_has_process(const char *unit, const uint32_t *pids, size_t count);

@@ -40,14 +40,29 @@ bool reload_is_stopped(const struct synced *synced)
 	return has_unit;
 }
 
+/* What systemd's clock showed at the timestamp of a file. */
+static uint64_t reload_systemd_us(int64_t file_ns)
+{
+	int64_t age_us = (clock_wall_ns() - file_ns) / (int64_t)CLOCK_NS_PER_US;
+	return (uint64_t)MAX((int64_t)clock_systemd_us() - age_us + RELOAD_TICK_US, 0);
+}
+
 bool reload_has_stopped_since(const struct synced *synced, int64_t changed_ns)
 {
 	AUTO_ARENA struct arena arena = {0};
-	int64_t age_us = (clock_wall_ns() - changed_ns) / (int64_t)CLOCK_NS_PER_US;
-	int64_t since_us = (int64_t)clock_systemd_us() - age_us + RELOAD_TICK_US;
 	for (size_t at = 0; at < synced->reloads.count; at++) {
 		const char *unit = job_parse(synced->reloads.words[at]).unit;
-		if (unit != NULL && unit_peek(unit, &arena).stopped_us > (uint64_t)MAX(since_us, 0))
+		if (unit != NULL && unit_peek(unit, &arena).stopped_us > reload_systemd_us(changed_ns))
+			return true;
+	}
+	return false;
+}
+
+bool reload_has_changed_between(const struct synced *synced, int64_t from_ns, int64_t to_ns)
+{
+	for (size_t at = 0; at < synced->reloads.count; at++) {
+		const char *unit = job_parse(synced->reloads.words[at]).unit;
+		if (unit != NULL && job_has_changed_between(unit, reload_systemd_us(from_ns), reload_systemd_us(to_ns)))
 			return true;
 	}
 	return false;

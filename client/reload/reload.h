@@ -47,5 +47,7 @@ struct job_sight reload_look(const struct synced *synced, const struct reload_me
 bool reload_is_stopped(const struct synced *synced);
 /* Whether systemd has seen one of the path's units stop after this timestamp of a file. */
 bool reload_has_stopped_since(const struct synced *synced, int64_t changed_ns);
+/* Whether one of them was last started or reloaded between these timestamps. */
+bool reload_has_changed_between(const struct synced *synced, int64_t from_ns, int64_t to_ns);
 /* Whether one of the path's units is reloaded without a restart. */
 bool reload_keeps_running(const struct synced *synced);

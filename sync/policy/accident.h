@@ -10,9 +10,10 @@
 /* The events on this machine since the previous listing. */
 struct circumstances {
 	bool has_rebooted;
-	enum manager manager; /* that has run */
-	bool was_unwatched;   /* the service was not running, or all of /etc is being restored */
-	bool is_restore;      /* it is the latter */
+	enum manager manager;      /* that has run */
+	bool was_unwatched;        /* the service was not running, or all of /etc is being restored */
+	bool is_restore;           /* it is the latter */
+	bool may_have_missed_edit; /* one that the service has loaded, and that was withdrawn */
 	bool is_accounts;
 	bool has_other_filesystem, was_exposed; /* see sync/machine/location.h */
 	bool is_full_for_users;                 /* only root's reserve is left */

@@ -310,7 +310,7 @@ CAUSE(RELOAD_POSTPONED, "reload-postponed", CHECK, WHEN_FIXED, PULL | REVOCATION
 CAUSE(RELOAD_FAILED, "reload-failed", RULE, WHEN_FIXED, PUSH | PULL | REVOCATION,
       "Fix the service; sync repeats the reload.", "the files were updated, but {failure}")
 CAUSE(CHECK_FAILING, "check-failing", CHECK, WHEN_FIXED, PUSH | PULL | REVOCATION, "Fix what the check reports.",
-      "the installed files no longer pass their check: {failure}")
+      "the installed files do not pass their check: {failure}")
 CAUSE(TEST_FAILING, "test-failing", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION, "Fix the service, or publish a fix.",
       "{failure}{excuse}")
 CAUSE(STANDBY, "standby", TEST, WHEN_FIXED, PUSH | PULL | REVOCATION, "Nothing, if it was stopped on purpose.",

@@ -25,6 +25,8 @@
 #include "sync/policy/accident.h"
 #include "sync/policy/context.h"
 
+/* Once after each local listing: the latest new ctime of a file that still has its base. 0: there is none. */
+int64_t policy_find_touch(const struct policy *policy);
 /* After the local listing: marks the changes that are not edits, and then decides as policy_decide_alone(). */
 void policy_judge_local(const struct policy *policy, const struct circumstances *circumstances);
 /* Without the cluster's listing: marks are holds, other holds stay, and changes wait. */

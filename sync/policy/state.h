@@ -91,6 +91,7 @@ struct state {
 	const char *output;   /* of a check or reload that has failed; NULL: none */
 	uint32_t checksum;    /* of the file */
 	bool reload_is_due;   /* all of the path's reloads have to run */
+	int64_t touched_ns;   /* the latest ctime that a listing has seen; 0: unknown */
 	uint32_t withdrawals; /* in a row, of edits that a reload may have made: see policy_note_withdrawals() */
 	size_t size;          /* of the file */
 	const char *spares;   /* for saving it on a full disk (sync/machine/spare.h); NULL: none may be used */

@@ -94,6 +94,28 @@ static void listing_find_boot_writers(struct round *round)
 	}
 }
 
+/* A pause can be over before the service has read the list, but the resume has then rewritten the path's options. */
+static bool listing_has_options_since(struct round *round, int64_t since_ns)
+{
+	struct stat facts;
+	return stat(arena_format(&round->arena, SYNCED_DIRECTORY "/%s", round->synced->file), &facts) == 0 &&
+	       disk_ns(facts.st_ctim) >= since_ns;
+}
+
+/* To sync, a file that was edited, loaded by hand and put back looks as if it was only touched, and a touch must not
+ * restart a service. The worker sees any edit that lasts for more than a moment, so for its listings, only a unit that
+ * was reloaded just before the touch is a reason to suspect one. A pause is made for such experiments. */
+static bool listing_may_have_missed_edit(struct round *round, const struct policy *policy)
+{
+	int64_t touched_ns = policy_find_touch(policy);
+	if (touched_ns == 0 || reload_count(round->synced) == 0)
+		return false;
+	if (round->was_unwatched || round->synced->is_paused || listing_has_options_since(round, touched_ns))
+		return true;
+	int64_t from_ns = MAX(round->state.reload.ended_ns, touched_ns - SETTLE_MS * (int64_t)CLOCK_NS_PER_MS);
+	return reload_has_changed_between(round->synced, from_ns, touched_ns + (int64_t)CLOCK_NS_PER_S);
+}
+
 enum err listing_local(struct round *round, struct problem *ret_problem)
 {
 	struct state *state = &round->state;
@@ -118,6 +140,8 @@ enum err listing_local(struct round *round, struct problem *ret_problem)
 	if (round->kind != ROUND_DRY_RUN && !round->source.is_first && !circumstances.has_rebooted)
 		listing_find_boot_writers(round);
 	const struct policy policy = round_policy(round);
+	circumstances.may_have_missed_edit =
+	    listing_may_have_missed_edit(round, &policy) && !circumstances.has_rebooted;
 	policy_judge_local(&policy, &circumstances);
 	listing_remember_location(round);
 	return ERR_OK;

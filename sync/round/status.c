@@ -106,7 +106,7 @@ bool round_has_failed_command(const struct round *round)
 const char *round_output(const struct round *round)
 {
 	const struct state *state = &round->state;
-	if (round->finding_output != NULL && !names_have(&state->names, round_has_failed_check))
+	if (round->finding.code == CAUSE_CHECK_FAILING)
 		return round->finding_output;
 	if (state->trouble.code == CAUSE_NONE && verify_has_failed(&state->verification))
 		return state->verification.output;

@@ -162,6 +162,7 @@ int64_t state_full_disk_ns(const struct synced *synced)
 	TEXT(units.exited, exited_units)                                                                               \
 	PLAIN(units.changed.systemd_us, changed_systemd_us)                                                            \
 	PLAIN(units.changed.steady_ms, changed_steady_ms)                                                              \
+	PLAIN(touched_ns, touched_ns)                                                                                  \
 	PLAIN(withdrawals, withdrawals)                                                                                \
 	TEXT(own_lines, own_lines)                                                                                     \
 	PLAIN(reload_is_due, reload_is_due)                                                                            \

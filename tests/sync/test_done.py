@@ -67,7 +67,7 @@ def a_question_runs_the_check_once_and_repeats_a_failure(site):
         a.sh(": >$ROOT/checks; echo flaky >$ROOT/failures; etcfs rollout --wait /app")
         expect(_count(a, "checks") == 2, "one failure does not count")
         said = a.sh("yes 'no certificate' | head -n 1000 >$ROOT/failures; etcfs rollout --wait /app", status=1)
-        expect("check_failed" in said and "no longer pass" in said and "no certificate" in said, said)
+        expect("check_failed" in said and "do not pass" in said and "no certificate" in said, said)
         before = _count(a, "checks")
         a.sh("touch app")
         until(lambda: _count(a, "checks") >= before + 2, ARRIVAL_SECONDS, "a round without a question looks again")
@@ -84,7 +84,7 @@ def a_path_looks_again_if_another_one_changes_during_the_question(site):
         a.settle().settle("/etc/tls").sh("touch $ROOT/gate")
         (site[1] / "tls/key").unlink()
         said = a.sh("etcfs rollout --wait /", status=1)
-        expect("/etc/app: the installed files no longer pass" in said, said)
+        expect("/etc/app: the installed files do not pass" in said, said)
 
 
 def a_hold_of_another_file_hides_no_failure(site):
@@ -98,7 +98,7 @@ def a_hold_of_another_file_hides_no_failure(site):
         expect("app has failed" in a.sh("etcfs rollout --wait /app/main", status=1), "the unit is named")
         _set_unit(a, "app")
         said = a.sh("touch $ROOT/broken; etcfs rollout --wait /app/main", status=1)
-        expect("no longer pass" in said and _count(a, "jobs") == 0, said)
+        expect("do not pass" in said and _count(a, "jobs") == 0, said)
 
 
 def a_unit_must_be_alive_and_have_loaded_the_files(site):
@@ -163,6 +163,27 @@ def a_withdrawn_edit_is_reloaded(site):
         save(site[1] / "app/main", "better\n")
         a.sh("etcfs rollout --wait /app/main; grep debug $ROOT/live; rm app/extra; etcfs rollout --wait /app")
         expect(a.sh("cat $ROOT/live") == "better\ngood\n", "the held file is no longer in force")
+
+
+def an_edit_that_no_round_has_seen_is_reloaded_but_a_touch_is_not(site):
+    with _with_units(site, app=[]) as a:
+        a.sync("add /etc/app --reload app")
+        a.serve().settle().sh("touch app/main app; etcfs rollout --wait /app")
+        a.kill()
+        a.serve().settle().sh("etcfs sync pause /etc/app; etcfs sync resume /etc/app; etcfs rollout --wait /app")
+        expect(_count(a, "jobs") == 1, "nothing has been reloaded since the first sync")
+        with a.stopped():
+            a.sh("echo debug >app/main")
+            _set_unit(a, "app", f"StateChangeTimestampMonotonic={time.monotonic_ns() // 1000}")
+            a.sh("echo good >app/main")
+        until(lambda: _count(a, "jobs") == 2, ARRIVAL_SECONDS, "the unit may have loaded the edit")
+        _set_unit(a, "app")
+        with a.settle().stopped():
+            a.sh("etcfs sync pause /etc/app; echo debug >app/main; echo good >app/main; etcfs sync resume /etc/app")
+        expect(_count(a.settle(), "jobs") == 3, "an experiment during a pause")
+        a.kill()
+        a.sh("echo debug >app/extra; rm app/extra")
+        expect(_count(a.serve().settle(), "jobs") == 4, "and one while sync is stopped")
 
 
 def a_temporary_file_of_the_service_causes_no_endless_reloads(site):

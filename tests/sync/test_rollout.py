@@ -97,7 +97,7 @@ def a_save_counts_before_it_is_sent(site):
             expect(b.text(f"app/{name}") == "two\n", "the other machine has it when the command ends")
         said = a.sh(f"echo bad >app/third; etcfs rollout {WAIT} /etc/app/third", status=1)
         expect("check_failed" in said and "etcfs: n1: /etc/app" in said and "| /etc/app/third:bad" in said, said)
-        expect("n1: /etc/app: the installed files no longer pass" in _rollout(site[2], f"{WAIT} /app/main", 1),
+        expect("n1: /etc/app: the installed files do not pass" in _rollout(site[2], f"{WAIT} /app/main", 1),
                "the typo keeps the service from using any other file too")
         a.sh(f"rm app/third app/new; etcfs rollout {WAIT} /etc/app/new")
         expect(b.text("app/new") is None, "a removal is a change")
