@@ -142,8 +142,9 @@ static enum cli_exit group_join(struct group *group)
 			TRY_EXIT(session_change(session, &group->members.all[at], NULL));
 	TRY_EXIT(entry_forget_stale(&group->joined, session->arena));
 	if (joining_run(&group->members, &group->joined, &problem) != ERR_OK)
-		return command_fail(EXIT_FAILED, "cannot join %s: %s; the paths are synced separately",
-		                    parts_describe(&group->joined, session->arena), problem.text);
+		return command_fail(EXIT_FAILED,
+		                    "the paths are synced separately, because %s; to join them, run: etcfs sync add %s",
+		                    problem.text, parts_quote(&group->joined, session->arena));
 	join_say_joined(session, &group->joined);
 	TRY_EXIT(session_look(session, &group->joined, "", NULL));
 	return session_change(session, &group->joined,

@@ -99,7 +99,8 @@ static enum cli_exit session_find(const struct session *session, const char *wor
 		*selection = (struct selection){&session->list.all[at], synced_rest(session->list.all[at].path, path)};
 		if (selection->below != NULL && is_account && word != NULL)
 			selection->below = arena_format(session->arena, "/%s", word);
-		if (selection->below != NULL && parts_have(selection->synced, selection->below))
+		if (selection->below != NULL &&
+		    parts_find(selection->synced, selection->below) < parts_count(selection->synced))
 			return EXIT_OK;
 	}
 	return command_fail(EXIT_NOT_FOUND,

@@ -85,6 +85,7 @@ def the_common_directory_is_not_synced(site):
         rows = json.loads(site[1].etcfs("rollout", "--json", "/app/foreign", status=None))["rows"]
         expect([row["by"] for row in rows] == ["store"] * 2, f"no machine claims to have installed such a file: {rows}")
         expect("not synced" in a.sync("pull /etc/app/own", status=None), "and no command takes it")
+        expect("not synced" in a.sync("remove /etc/app", status=3), "nor the directory")
         expect("overlaps" in a.sync("add /etc/app", status=1), "the whole directory is another path")
 
 

@@ -318,7 +318,8 @@ static void story_end_faults(struct machine *machine)
 	for (EACH_ENTRY(entry, machine)) {
 		const struct synced synced = entry->synced;
 		if (synced.is_paused)
-			story_command(machine, &cmd_sync_resume, synced.path + strlen(world.setup.path));
+			story_command(machine, &cmd_sync_resume,
+			              parts_path(&synced, 0).path + strlen(world.setup.path));
 	}
 	if (!story_syncs_main(machine))
 		story_add(machine, "/main");
