@@ -4,7 +4,8 @@
  *
  *  1. A member counts as active unless it says that it is a standby. That includes one that does not answer, because it
  *     may have rejected the change just before the failure that the standby is there for.
- *  2. Observers take no part. They cannot read the members' reports, and send their own only when they are asked.
+ *  2. Members without a test count only if no active member has one.
+ *  3. Observers take no part. They cannot read the members' reports, and send their own only when they are asked.
  */
 #include "sync/round/phases.h"
 
@@ -35,14 +36,16 @@ static bool actives_has_passed(struct round *round, const Etcfs__Control__Follow
 	return path->reason[0] == '\0' && path->held == path->n_files && !actives_hold_change(round, path);
 }
 
-static void actives_add(struct actives *actives, struct round *round, const Etcfs__Control__MachineReport *report)
+static void actives_add(struct actives *tested, struct actives *untested, struct round *round,
+                        const Etcfs__Control__MachineReport *report)
 {
-	actives->exist |= report == NULL;
+	tested->exist |= report == NULL;
 	for (size_t at = 0; report != NULL && at < report->n_paths; at++) {
 		const Etcfs__Control__Followed *path = report->paths[at];
 		if (path->by != ETCFS__CONTROL__FOLLOWED_BY__sync || path->is_standby || path->is_former ||
 		    !bytes_equal(proto_bytes(path->key), bytes_of_string(round->synced->key)))
 			continue;
+		struct actives *actives = path->lacks_test ? untested : tested;
 		actives->exist = true;
 		if (path->is_connected && actives_has_passed(round, path))
 			actives->passed_revision = MAX(actives->passed_revision, path->seen);
@@ -57,13 +60,13 @@ static struct actives actives_survey(struct round *round)
 	                                                .revision = INT64_MAX};
 	const struct cluster_call call = {"rollout", &request.base, false, &round->arena};
 	const Etcfs__Control__RolloutResponse *members;
-	struct actives actives = {0};
+	struct actives tested = {0}, untested = {0};
 	if (cluster_ask(round->cluster, &call, &members, &(struct problem){0}) != ERR_OK)
 		return (struct actives){.exist = true};
 	for (size_t at = 0; at < members->n_machines; at++)
 		if (!members->machines[at]->self)
-			actives_add(&actives, round, members->machines[at]->report);
-	return actives;
+			actives_add(&tested, &untested, round, members->machines[at]->report);
+	return tested.exist ? tested : untested;
 }
 
 /* The revision of the key's newest change. 0: it is older than the history. INT64_MAX: the node has not answered. */

@@ -272,6 +272,7 @@ Etcfs__Control__Followed *report_describe(const struct round *round, const Etcfs
 	path->awaits_only_stage = path->awaits_stage && report_awaits_only_stage(round, arena);
 	path->outage_ms = state->outage.live_ms;
 	path->outage_revision = state->outage.revision;
+	path->lacks_test = round->synced->tests.count == 0;
 	path->was_failing = report_is_unrelated(round);
 	path->is_standby = state->verification.is_standby && excuse.code != CAUSE_BOOTING;
 	const struct setting_list patterns = access_patterns_in(round->synced, arena);

@@ -60,6 +60,7 @@ SYNC_TESTS_LONG = \
 	tests/sync/test_full_disk_long.py \
 	tests/sync/test_notify_long.py \
 	tests/sync/test_random_long.sh \
+	tests/sync/test_standbys_long.py \
 	tests/sync/test_templates_long.py
 TESTS += $(SYNC_TESTS)
 EXHAUSTIVE_TESTS += $(SYNC_TESTS_EXHAUSTIVE)

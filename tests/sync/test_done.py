@@ -23,9 +23,6 @@ reset-failed) ;;
 *) echo "$1 $unit" >>../jobs ;;
 esac
 """
-# A service without a unit: its reload copies the file, and its test fails while it is stopped or has loaded a typo.
-PAIRED = ("--reload 'cp /etc/app/main $ROOT/live' --stopped-if 'test -e $ROOT/off' --test-timeout 1s "
-          "--test 'test ! -e $ROOT/off && ! grep typo $ROOT/live'")
 
 
 def _set_unit(machine, unit, *lines):
@@ -210,30 +207,5 @@ def an_edit_during_a_failed_test_does_not_hold_the_correction(site):
         a.wait_for("app/main", "better\n")
 
 
-def a_standby_takes_only_what_an_active_machine_has_passed(site):
-    with site.syncing(2, APP, PAIRED) as (active, standby):
-        standby.sh("touch $ROOT/off")
-        save(site[1] / "app/main", "typo\n")
-        active.wait_cause("/etc/app/main", "change-failed-test")
-        _wait_cause(standby, "awaits-active-machine")
-        save(site[1] / "app/authorized_keys", "key\n")
-        standby.wait_for("app/authorized_keys", "key\n")
-        active.node.stop()
-        standby.wait_cause("/etc/app/main", "awaits-active-machine")
-        active.node.start().wait_ready()
-        expect(standby.text("app/main") == "good\n", "it can start at a failover")
-        save(site[2] / "app/main", "better\n")
-        expect("standby" in standby.sh("etcfs rollout --wait /app; grep better app/main"), "it follows")
-
-
-def standbys_do_not_wait_for_each_other(site):
-    with site.syncing(2, APP, PAIRED) as machines:
-        for machine in machines:
-            machine.sh("touch $ROOT/off")
-        save(site[1] / "app/main", "better\n")
-        for machine in machines:
-            machine.wait_for("app/main", "better\n")
-
-
 if __name__ == "__main__":
-    run(Site(3), *cases_in(sys.modules[__name__]))
+    run(Site(1), *cases_in(sys.modules[__name__]))
