@@ -141,7 +141,7 @@ def an_id_covers_only_the_files_and_the_restore_that_were_shown(_):
         cluster[1].etcfs("rollout", "--wait")
         _restore(cluster)
         seen = _groups(cluster, 3)[0]["id"]
-        expect("no machine syncs" in _accept(cluster, "--yes", "/etc/app", status=3), "a wrong path is no success")
+        expect("no machine syncs" in _accept(cluster, "--yes", "/apps", status=3), "a wrong path is no success")
         edited.sh("echo edited >app/main")
         said = _accept(cluster, "--yes", "--only", f" {seen.upper()}", status=1)
         expect("web/o1: /etc/app still has files on hold" in said, said)
