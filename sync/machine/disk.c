@@ -103,6 +103,17 @@ uint64_t disk_stamp(const struct stat *facts)
 	return ((uint64_t)disk_ns(facts->st_ctim) ^ (uint64_t)crc32c(0, bytes_of(parts, sizeof parts)) << 32) | 1;
 }
 
+bool disk_has_changed(const struct name *name, const char *path)
+{
+	struct stat now;
+	if (name_is_directory(name) || places_have(path))
+		return false;
+	if (lstat(path, &now) != 0 || S_ISDIR(now.st_mode))
+		return name_exists(name, SIDE_LOCAL);
+	return !name_exists(name, SIDE_LOCAL) || disk_ns(now.st_mtim) != name->facts.mtime_ns ||
+	       (uint64_t)now.st_size != name->facts.size;
+}
+
 enum cause_code disk_refuse_mode(uint32_t mode)
 {
 	if (!S_ISREG(mode) && !S_ISDIR(mode) && !S_ISLNK(mode))

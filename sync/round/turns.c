@@ -13,6 +13,7 @@
 /* After so many lost turns in a row, an entry takes the turn before its check. */
 constexpr unsigned TURNS_LOSSES_MAX = 2;
 constexpr unsigned TURNS_REPEATS_MAX = 2;
+constexpr char TURNS_TAKEN[] = "another path is being installed, so this one waits for its turn";
 
 static bool turns_is_revocation(const struct name *name)
 {
@@ -30,17 +31,17 @@ static bool turns_is_urgent(const struct round *round)
 	return round->source.kind->is_one_table || names_have(&round->state.names, turns_is_incoming_revocation);
 }
 
-static enum err turns_lose(struct round *round, struct problem *problem)
+static enum err turns_lose(struct round *round, const char *reason, struct problem *problem)
 {
 	round->has_lost_turn = true;
-	return problem_of(ERR_BUSY, problem, "another path is being installed, so this one waits for its turn");
+	return problem_of(ERR_BUSY, problem, "%s", reason);
 }
 
 enum err turns_begin(struct round *round, struct turns *turns, struct problem *ret_problem)
 {
 	bool insists = round->lost_turns >= TURNS_LOSSES_MAX && !turns_is_urgent(round);
 	if (insists && !installations_lock(&turns->lock, LOCK_EX))
-		return turns_lose(round, ret_problem);
+		return turns_lose(round, TURNS_TAKEN, ret_problem);
 	turns->count = installations_count();
 	return ERR_OK;
 }
@@ -58,6 +59,17 @@ static void turns_keep_access(struct round *round)
 	round->has_lost_turn = true;
 }
 
+/* The check has seen the cluster's version in place of each file. If one of those has been edited since the listing, it
+ * is not replaced, and the rest of the change would be installed without it. */
+static bool turns_is_overtaken_by_edit(struct round *round)
+{
+	FOR_EACH_NAME(name, &round->state.names)
+		if (name_is_to_apply(name) &&
+		    disk_has_changed(name, name_path(name, round->synced->path, &round->arena)))
+			return true;
+	return false;
+}
+
 /* Entries without a check cannot invalidate anything of each other's, so they share the turn. */
 enum err turns_take(struct round *round, struct turns *turns, struct problem *ret_problem)
 {
@@ -65,11 +77,15 @@ enum err turns_take(struct round *round, struct turns *turns, struct problem *re
 	if (!names_have(&round->state.names, name_is_to_apply) || round->source.kind->is_one_table ||
 	    HAS_BUG(SYNC_TURNS_IGNORED))
 		return ERR_OK;
+	/* A file can change during every check, so this too ends after a few losses. */
+	if (has_checks && round->lost_turns < TURNS_LOSSES_MAX && !turns_is_urgent(round) &&
+	    turns_is_overtaken_by_edit(round))
+		return turns_lose(round, "a file has changed during the check, which is repeated", ret_problem);
 	if (installations_lock(&turns->lock, has_checks ? LOCK_EX : LOCK_SH) &&
 	    (!has_checks || installations_count() == turns->count))
 		return ERR_OK;
 	if (!turns_is_urgent(round) || HAS_BUG(SYNC_REVOCATION_DELAYED))
-		return turns_lose(round, ret_problem);
+		return turns_lose(round, TURNS_TAKEN, ret_problem);
 	turns_keep_access(round);
 	return ERR_OK;
 }

@@ -3,7 +3,8 @@
  * A check also reads the files of other entries, and two changes that each pass it alone can fail it together. So the
  * entries of a machine take turns.
  *
- *  1. A check counts only if no other entry has installed anything since it began.
+ *  1. A check counts only if no other entry has installed anything since it began, and nobody has edited a file that
+ *     the change replaces.
  *  2. An entry has the turn only while it installs, so a check that hangs delays no other entry. The exception is an
  *     entry that has lost its turn repeatedly. It also keeps the turn during its next check, or it could starve.
  *  3. No round blocks. One that does not get the turn ends, and the next one checks again.

@@ -59,8 +59,10 @@ def rollouts(seeds):
 
 
 def entries(seeds):
-    """In the single seed, another entry installs files during the check before the reload of a revocation."""
-    seeds.run("tests/sim/entries/sim", ["--seed 100856"], ["", "--bugs"])
+    found_real_bugs = [
+        "--seed 100856",  # Another entry installs files during the check before the reload of a revocation.
+        "--seed 308208"]  # A file is edited between the listing and the check of a change that replaces it.
+    seeds.run("tests/sim/entries/sim", found_real_bugs, ["", "--bugs"])
 
 
 def main(find_changes):
