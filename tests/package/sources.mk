@@ -15,7 +15,7 @@ PACKAGE_TESTS_EXHAUSTIVE = \
 # A completion gives up after half a second.
 PACKAGE_TESTS_ALONE = tests/package/test_completion.py
 PACKAGE_TESTS_LONG = tests/package/test_ansible_long.py tests/package/test_ephemeral_long.py \
-	tests/package/test_ansible_options.py \
+	tests/package/test_ansible_options.py tests/package/test_done_long.py \
 	tests/package/test_manual_long.py tests/package/test_mount_etc_long.py \
 	tests/package/test_notify_unit_long.py tests/package/test_preset_long.py \
 	tests/package/test_observers_long.py tests/package/test_packages_long.py tests/package/test_sync_long.py \
