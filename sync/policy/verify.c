@@ -593,12 +593,28 @@ void verify_begin_change(const struct policy *policy, enum side from, struct cau
 
 /* ---- the end of a round ---- */
 
+/* No file of the change could be installed, as on a mount point. Testing the old files would only hide that. */
+static void verify_drop_failed_installation(const struct policy *policy)
+{
+	if (policy->state->verification.phase != VERIFY_TESTING || state_awaits_reload(policy->state) ||
+	    !names_have(policy->names, name_is_tested))
+		return;
+	FOR_EACH_NAME(name, policy->names)
+		if (name_is_tested(name) &&
+		    (name->saved.tested.is_edit || !cause_is(name->decision.cause, CLASS_ERROR) ||
+		     !version_equal(&name->saved.tested.old, &name->at[SIDE_LOCAL])))
+			return;
+	verify_forget_change(policy->names);
+	verify_move(policy, VERIFY_IDLE);
+}
+
 /* An edit is also reloaded while the cluster is unreachable, if the cluster already has the same version, and to find
  * out whether it is a generated file. Each of these reloads needs a test. But a new test installs a rejected change
  * again, whose reloads would rewrite a generated file again, so the last experiment does without one. */
 bool verify_end_steps(const struct policy *policy)
 {
 	bool is_due = false, is_experiment = generated_needs_reload(policy->names, policy->now_ns);
+	verify_drop_failed_installation(policy);
 	policy->state->verification.covers_files &= !policy->is_adding; /* the test may be a new one */
 	FOR_EACH_NAME(name, policy->names) {
 		struct saved *saved = &name->saved;

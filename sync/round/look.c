@@ -43,9 +43,27 @@ static void look_at_files(struct round *round)
 	round->finding_output = result.output;
 }
 
+/* A standby's test fails, and is repeated only every few seconds. So when its service has been started, the answer
+ * waits for a result that arrives after the round which has noticed that. */
+static void look_await_test(struct round *round)
+{
+	const struct state *state = &round->state;
+	bool has_new_result = round->past == PAST_JUST_STARTED && round->has_used_probe;
+	if (state->verification.is_standby || state->verification.phase != VERIFY_FAILING || has_new_result ||
+	    round->past == PAST_ACTIVE || state->trouble.code != CAUSE_NONE ||
+	    reload_look(round->synced, &state->units, &round->arena).failure != NULL) {
+		round->past = state->verification.is_standby ? PAST_STANDBY : PAST_ACTIVE;
+		return;
+	}
+	round->past = PAST_JUST_STARTED;
+	if (round->waits.code == CAUSE_NONE)
+		round->waits = cause_of(CAUSE_TESTING);
+}
+
 /* The units come first, because a check may need its service. */
 void look_answer(struct round *round)
 {
+	look_await_test(round);
 	if (!round->must_look || !look_may_be_done(round))
 		return;
 	const struct job_sight sight = reload_look(round->synced, &round->state.units, &round->arena);

@@ -36,6 +36,9 @@ enum round_phase {
 /* Where a round leaves its path. If several apply, it is the last one. */
 enum path_state { PATH_SAME, PATH_WAITING, PATH_HELD, PATH_CHECK_FAILED, PATH_RELOAD_FAILED };
 
+/* Whether the last result of the test may be from a time when the machine was a standby. */
+enum standby_past { PAST_ACTIVE, PAST_STANDBY, PAST_JUST_STARTED };
+
 struct round {
 	const struct invocation *invocation;
 	const struct synced *synced;
@@ -48,6 +51,7 @@ struct round {
 	bool was_unwatched;            /* no service has seen the local changes as they were made */
 	bool is_asked;                 /* the round answers a new question of the node */
 	bool must_look;                /* the round clears it once it has found nothing wrong: sync/round/look.c */
+	enum standby_past past;        /* the round updates it */
 	bool others_are_pending;       /* when it began, another path had not finished with a change of the cluster */
 	unsigned lost_turns;           /* by the previous rounds, in a row: see sync/round/turns.h */
 	const struct changes *changes; /* these two as in struct scope */

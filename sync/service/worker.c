@@ -46,7 +46,8 @@ struct worker {
 	bool has_caught_up;      /* with the local changes from before its start */
 
 	bool has_watch, others_are_pending;
-	bool must_look; /* as in struct round */
+	bool must_look; /* these two as in struct round */
+	enum standby_past past;
 	struct report_moment moment;
 	ProtobufCMessage *acceptance; /* until a round has seen both sides; NULL: none */
 	struct arena acceptance_arena;
@@ -398,9 +399,11 @@ static void worker_round(struct worker *worker)
 	                      .acceptance = (const Etcfs__Control__Acceptance *)worker->acceptance,
 	                      .agreed = &worker->agreement.agreed,
 	                      .must_look = worker->must_look || worker->moment.question != worker->outcome->question,
+	                      .past = worker->past,
 	                      .is_asked = worker->moment.question != worker->outcome->question};
 	round_run(&round);
 	worker->must_look = round.must_look;
+	worker->past = round.past;
 	uint64_t again_ms = agreement_seek(&worker->agreement, &round);
 	standbys_survey(&worker->standbys, &round);
 	if (is_open)

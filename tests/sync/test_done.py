@@ -198,6 +198,14 @@ def a_temporary_file_of_the_service_causes_no_endless_reloads(site):
         expect(_count(a, "reloads") <= 5, f"the reloads have ended after {_count(a, 'reloads')}")
 
 
+def a_test_does_not_hide_a_file_that_cannot_be_installed(site):
+    with site.syncing(1, APP, "--test true") as (a,):
+        a.sh(f"cp app/main $ROOT/main; nsenter -m -t {a.server.pid} mount --bind $ROOT/main /etc/app/main")
+        save(site[1] / "app/main", "better\n")
+        expect("mount point" in (said := a.sh("etcfs rollout --wait --timeout 20s /app", status=1)), said)
+        expect(" held" in said and "sync_tested" not in a.log.read_text(), said)
+
+
 def an_edit_during_a_failed_test_does_not_hold_the_correction(site):
     reload = "! grep typo /etc/app/main || { echo edit >>/etc/app/main; false; }"
     with site.syncing(1, APP, f"--reload '{reload}' --test true") as (a,):

@@ -36,6 +36,7 @@ def a_standby_takes_only_what_an_active_machine_has_passed(site):
         expect(standby.text("app/main") == "good\n", "it can start at a failover")
         save(site[2] / "app/main", "better\n")
         expect("standby" in standby.sh("etcfs rollout --wait /app; grep better app/main"), "it follows")
+        standby.sh("rm $ROOT/off; etcfs rollout --wait /app")  # Its last test has failed, but only as a standby.
 
 
 def standbys_do_not_wait_for_each_other(site):
