@@ -16,7 +16,8 @@ STATIC_LIBS = rocksdb snappy z bz2 lz4 zstd nng mbedtls mbedx509 mbedcrypto fuse
 	nghttp2 jansson crypt
 # The C++ library is Debian's too, and not the compiler's, because RocksDB was built for it.
 TRIPLET = $(or $(host_alias),$(shell uname -m)-linux-gnu)
-STATIC_FILES = $(STATIC_LIBS:%=/usr/lib/$(TRIPLET)/lib%.a) /usr/lib/gcc/$(TRIPLET)/12/libstdc++.a
+STATIC_FILES = $(STATIC_LIBS:%=/usr/lib/$(TRIPLET)/lib%.a) \
+	/usr/lib/gcc$(if $(host_alias),-cross)/$(TRIPLET)/12/libstdc++.a
 # glibc stays dynamic because NSS modules crash in a static program, and OpenSSL so that the system keeps updating it.
 PORTABLE_LIBS = $(STATIC_FILES) $(OPENSSL_LIBS) -lm
 PORTABLE_FLAGS = $(AM_LDFLAGS) -Wl,--as-needed,--gc-sections
