@@ -53,6 +53,11 @@ etcfs sync add --yes /etc/app --except 'own*' --check '! grep -r typo /etc/app' 
 etcfs sync add --yes /etc/half --reload 'echo half >>$ROOT/reloads'
 for path in /etc/owned /etc/hosts '--users --groups sudo,adm'; do etcfs sync add --yes $path; done
 """
+JOINED = """
+mkdir joined nginx; echo 1 | tee joined/left joined/right joined/own nginx/a
+etcfs sync add --yes /etc/joined/left /etc/joined/right --check 'cmp /etc/joined/left /etc/joined/right'
+etcfs sync add --yes /etc/nginx --check ''
+"""
 
 
 def wait(condition, what):
@@ -273,6 +278,8 @@ def make_pair(sample):
     first.sh(SYNCED)
     if not since("0.4.0"):  # Later releases leave private keys out.
         first.sh("ssh-keygen -qN '' -C '' -t ed25519 -f keys/key; etcfs sync add --yes /etc/keys")
+    if since("0.10.0"):
+        first.sh(JOINED)
     make_holds(n1, first)
     if since("0.4.0"):
         make_rollout(n1, first, second)

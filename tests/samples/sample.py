@@ -51,7 +51,7 @@ RELEASES = (Release("0.1.0", "a43422e"),   # store 5, log 1, identity 2
             Release("0.7.0", "084e630d"),  # owners by name, drop-ins
             Release("0.8.0", "c265d877"),  # late hosts, drop-ins with etcfs-starting@
             Release("0.9.0", "a8be8f7f"),  # store 12: gaps in the history, backups with gaps, stored sync lists
-            Release("0.10.0", "efc02891"))  # store 13: inherited attributes, containers' ids, certificates in backups
+            Release("0.10.0", "d3e8c47b"))  # store 13, joined paths
 
 
 def isolate(uptime_hours):

@@ -307,6 +307,18 @@ def a_rollout_a_test_and_a_template_continue(sample):
     a.wait_for("named/a", "id sample\nmore\n")
 
 
+def joined_paths_and_a_dropped_check_stay_so(sample):
+    n1, _ = _pair(sample)
+    a = sample.machine(n1, 1)
+    a.sh("touch $ROOT/go")
+    sh("echo 2 | tee joined/left joined/right nginx/a", cwd=n1.mount)
+    a.serve().wait_for("joined/right", "2\n")
+    a.wait_for("joined/left", "2\n")
+    a.wait_for("nginx/a", "2\n")
+    expect(not (n1 / "joined/own").exists(), "the directory's other file stays local")
+    expect("--check ''" in a.sync("list"), "nginx still has no check")
+
+
 def the_stored_sync_list_can_be_exported(sample):
     n1, _ = _pair(sample)
     said = n1.etcfs("sync", "export", "--from", "n1")
@@ -361,7 +373,8 @@ CASES = {members_that_were_killed_stopped_or_behind_and_a_new_one_show_everythin
          the_notifier_repeats_nothing_and_misses_nothing: "0.5.0",
          drop_ins_are_those_of_this_release_after_the_repair_of_the_package: "0.7.0",
          a_history_with_gaps_is_whole: "0.9.0",
-         the_stored_sync_list_can_be_exported: "0.9.0"}
+         the_stored_sync_list_can_be_exported: "0.9.0",
+         joined_paths_and_a_dropped_check_stay_so: "0.10.0"}
 
 if __name__ == "__main__":
     run_groups(*(Group(lambda release=release: Opened(release), case, label=release.version)
