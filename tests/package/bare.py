@@ -10,6 +10,7 @@ from pathlib import Path
 
 from containers import Site
 from lib.harness import BUILDDIR, load, save, sh, until
+from machines import config_folder
 
 UNITS = Path(__file__).resolve().parents[2] / "mountd/systemd"
 PLACES = {"bindir": "/opt", "sbindir": "/opt", "sysconfdir": "/etc"}
@@ -98,3 +99,22 @@ class Bare(Site):
     def reboot(self):
         self.machine.reboot()
         self.wait("systemctl is-active etcfsd", "the node is ready")
+
+
+class BarePair(Bare):
+    """Two such machines, which `etcfs setup` makes a cluster."""
+
+    def __init__(self):
+        super().__init__(2)
+
+    @property
+    def both(self):
+        return self.on(1), self.on(2)
+
+    def start_cluster(self):
+        first, second = self.both
+        for side in self.both:  # `etcfs setup` writes to the place for which it was built.
+            side.run(f"mkdir -p {config_folder()} && mount --bind /etc {config_folder()}")
+        first.run("cd /root && etcfs setup n1=10.0.0.1 && systemctl enable --now etcfsd && etcfs setup n2=10.0.0.2")
+        sh(f"mv {first.machine / 'root/etcfs-n2.setup'} {second.machine / 'root'}")
+        second.run("etcfs setup /root/etcfs-n2.setup && systemctl enable --now etcfsd")

@@ -13,11 +13,10 @@ import re
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from bare import Bare
+from bare import BarePair
 from containers import need_control_groups
-from lib.harness import expect, sh, until
+from lib.harness import expect, until
 from lib.runner import Group, run_groups
-from machines import config_folder
 
 SEED = int(os.environ.get("SEED") or os.environ.get("SIM_SEED_OFFSET") or 1)
 DONES = int(os.environ.get("DONES") or 500)
@@ -78,31 +77,20 @@ SERVICES = (
 PORT_SOCKET = f"[Socket]\nListenStream=0.0.0.0:{TAKEN_PORT}\nAccept=yes\n[Install]\nWantedBy=sockets.target\n"
 
 
-class Pair(Bare):
+class Pair(BarePair):
     tools = ("systemd", "systemd-sysv", "dbus", "procps", "curl", "nginx-light", "haproxy", "openssh-server")
     units = ("etcfs-sync", *(service.unit for service in SERVICES))
 
-    def __init__(self):
-        super().__init__(2)
-
-    @property
-    def both(self):
-        return self.on(1), self.on(2)
-
     def start_cluster(self):
-        first, second = self.both
         for side in self.both:
-            side.run(f"mkdir -p {config_folder()} /etc/haproxy/conf.d && mount --bind /etc {config_folder()} && "
-                     "rm /etc/nginx/sites-enabled/default")
+            side.run("mkdir -p /etc/haproxy/conf.d && rm /etc/nginx/sites-enabled/default")
             side.install("/etc/default/haproxy", 'EXTRAOPTS="-f /etc/haproxy/conf.d"\n')
             side.install("/etc/systemd/system/taken.socket", PORT_SOCKET)
             side.install("/etc/systemd/system/taken@.service", "[Service]\nExecStart=/bin/true\n")
             for service, half in itertools.product(SERVICES, range(2)):
                 side.install(f"/etc/{service.files[half]}", _text(service, half, 0, FIRST_NUMBER))
             side.run("systemctl restart nginx haproxy ssh && systemctl enable --now taken.socket")
-        first.run("cd /root && etcfs setup n1=10.0.0.1 && systemctl enable --now etcfsd && etcfs setup n2=10.0.0.2")
-        sh(f"mv {first.machine / 'root/etcfs-n2.setup'} {second.machine / 'root'}")
-        second.run("etcfs setup /root/etcfs-n2.setup && systemctl enable --now etcfsd")
+        super().start_cluster()
 
 
 def _text(service, half, name, number):

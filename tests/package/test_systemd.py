@@ -3,11 +3,10 @@
 """Two machines with this machine's systemd, our real units and nginx: the set-up, a checked copy, a typo, an undo and a
 reboot. After each step, nginx itself is asked what it serves."""
 
-from bare import Bare
+from bare import BarePair
 from containers import need_control_groups
-from lib.harness import expect, sh
+from lib.harness import expect
 from lib.runner import after, run
-from machines import config_folder
 
 SITE = "/etc.d/nginx/site.conf"
 NGINX = "user nobody nogroup;\npid /run/nginx.pid;\nevents {}\nhttp { access_log off; include site.conf; }\n"
@@ -26,28 +25,17 @@ def _site(text):
     return f"server {{ listen 80; return 200 {text}; }}"
 
 
-class Pair(Bare):
+class Pair(BarePair):
     units = ("etcfsd", "etcfs-sync", "nginx")
 
-    def __init__(self):
-        super().__init__(2)
-
-    @property
-    def both(self):
-        return self.on(1), self.on(2)
-
     def start_cluster(self):
-        first, second = self.both
         for side in self.both:
             side.run("mkdir -p /etc/nginx /var/lib/nginx /var/log/nginx")
             side.install("/etc/nginx/nginx.conf", NGINX)
             side.install("/etc/nginx/site.conf", _site("first"))
             side.install("/etc/systemd/system/nginx.service", NGINX_UNIT)
-            # `etcfs setup` writes to the place for which it was built.
-            side.run(f"mount --bind /etc {config_folder()} && systemctl enable --now nginx")
-        first.run("cd /root && etcfs setup n1=10.0.0.1 && systemctl enable --now etcfsd && etcfs setup n2=10.0.0.2")
-        sh(f"mv {first.machine / 'root/etcfs-n2.setup'} {second.machine / 'root'}")
-        second.run("etcfs setup /root/etcfs-n2.setup && systemctl enable --now etcfsd")
+            side.run("systemctl enable --now nginx")
+        super().start_cluster()
 
     def expect_done(self, text):
         self.run("etcfs rollout --wait /nginx")
