@@ -111,10 +111,10 @@ def a_change_that_fills_the_disk_is_reverted_at_the_first_machine(site):
 
 
 @after(three_machines_have_a_plan)
-def a_reload_that_nginx_ignores_fails_the_test(site):
+def a_reload_that_nginx_ignores_is_reverted(site):
     """nginx -t does not mind that sshd has the port. The running nginx does, and keeps its old configuration."""
     said = site[1].run(f"echo 'server {{ listen 22; }}' >/etc.d/nginx/conf.d/port.conf && {WAIT} /nginx", 1)
-    expect("reverted because it failed on n1" in said and "pgrep" in said, said)
+    expect("reverted because it failed on n1" in said and "no new workers" in said, said)
     site[1].run("etcfs rollout ack /nginx")
     wait_same(*site.machines)
 
@@ -148,7 +148,7 @@ def an_ssh_lockout_on_a_pair_ends_without_a_human(site):
 
 CASES = (three_machines_have_a_plan, holds_after_a_package_upgrade_do_not_release_a_change,
          a_backend_that_is_down_does_not_release_a_change, a_clients_key_does_not_release_a_change,
-         a_change_that_fills_the_disk_is_reverted_at_the_first_machine, a_reload_that_nginx_ignores_fails_the_test,
+         a_change_that_fills_the_disk_is_reverted_at_the_first_machine, a_reload_that_nginx_ignores_is_reverted,
          a_standby_is_chosen_last_and_fails_nothing)
 
 if __name__ == "__main__":
