@@ -230,6 +230,6 @@ class Site(SteadyCluster):
                 machine.serve()
             for machine in machines:
                 until(lambda: "sync_serves" in machine.log.read_text(), ARRIVAL_SECONDS, "it serves")
-                if "--test" in options:  # the first run of the test must not race with the case
-                    machine.settle(path)
+                if "--test" in options or "--check" in options:  # their first run must not race with the case
+                    machine.settle(path.split()[0])
             yield machines
