@@ -478,7 +478,7 @@ const struct command cmd_sync_add = {
     .amends = true,
     .run = command_sync_add,
     .help = "Run this on each machine. The first one publishes its files: /etc/nginx gets the key /nginx.\n"
-            "The others take the cluster's files. They ask first if that loses anything but a package's\n"
+            "The others apply the cluster's files. They ask first if that loses anything but a package's\n"
             "unmodified files and versions that the cluster has had; the old files are saved in\n"
             "/etc/etcfs-sync/.kept. If you decline, the differences are held. Publishing private files,\n"
             "accounts, sudo rules, SSH keys or cron jobs also needs a yes. A script must pass --yes. With\n"

@@ -13,6 +13,7 @@
 #include "sync/service/serve.h"
 
 enum { SHOW_FILES_MAX = 20 /* of one path; --json has all */ };
+enum { SHOW_COLUMN_WIDTH = sizeof "to publish" - 1 /* the longest word before a path */ };
 
 void show_steps(const struct round *round)
 {
@@ -21,15 +22,15 @@ void show_steps(const struct round *round)
 	if (round->invocation->json)
 		return;
 	FOR_EACH_NAME(name, &round->state.names) {
-		bool is_sent = name->decision.step == STEP_PUBLISH,
-		     stays = name_exists(name, is_sent ? SIDE_LOCAL : SIDE_CLUSTER);
-		const char *verb = name->decision.is_done ? (is_sent ? "sent" : "taken")
-		                   : is_sent              ? "to send"
-		                                          : "to take";
+		bool publishes = name->decision.step == STEP_PUBLISH,
+		     stays = name_exists(name, publishes ? SIDE_LOCAL : SIDE_CLUSTER);
+		const char *verb = name->decision.is_done ? (publishes ? "published" : "applied")
+		                   : publishes            ? "to publish"
+		                                          : "to apply";
 		if ((round->kind == ROUND_DRY_RUN ? name_is_copied(name) : name->decision.is_done) &&
 		    ++count <= SHOW_FILES_MAX)
-			printf("%-8s %s%s\n", verb, visible_string(round_show(round, name, &arena), &arena),
-			       stays ? "" : " (removed)");
+			printf("%-*s %s%s\n", SHOW_COLUMN_WIDTH, verb,
+			       visible_string(round_show(round, name, &arena), &arena), stays ? "" : " (removed)");
 	}
 	if (count > SHOW_FILES_MAX)
 		printf("and %zu more\n", count - SHOW_FILES_MAX);
@@ -165,8 +166,8 @@ static void show_path(const Etcfs__Control__SyncPath *path, struct arena *arena)
 	const char *shown = table_escape(proto_bytes(path->path), 0, arena),
 	           *key = table_escape(proto_bytes(path->key), 0, arena);
 	bool is_usual = key[0] == '\0' || strcmp(shown, arena_format(arena, "/etc%s", key)) == 0;
-	printf("%s%-8s%s %s%s%s%s%s\n", terminal_begin(colour), path->state, terminal_end(colour), shown,
-	       is_usual ? "" : " as ", is_usual ? "" : key, path->reason[0] != '\0' ? ": " : "",
+	printf("%s%-*s%s %s%s%s%s%s\n", terminal_begin(colour), SHOW_COLUMN_WIDTH, path->state, terminal_end(colour),
+	       shown, is_usual ? "" : " as ", is_usual ? "" : key, path->reason[0] != '\0' ? ": " : "",
 	       visible_string(path->reason, arena));
 	show_files(path->files, path->n_files, arena);
 	show_files(path->kept, path->n_kept, arena);

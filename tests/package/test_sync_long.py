@@ -332,7 +332,7 @@ def you_choose_a_side_for_files_that_changed_on_both(site):
     said = machine.run(diff, 1)
     expect(all(text in said for text in ("# of n1", "# of n2", "of-n1;", "of-n2;")), f"both sides:\n{said}")
     said = machine.run(push)
-    expect(f"sent     {main}" in said and f"held     {SITE}" in said, f"the other hold stays:\n{said}")
+    expect(f"published  {main}" in said and f"held     {SITE}" in said, f"the other hold stays:\n{said}")
     paste(machine, pull)
     wait_served(site.machines, "of-n1")
     for each in site.machines:

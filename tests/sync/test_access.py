@@ -518,7 +518,7 @@ def a_pause_protects_work_but_lets_deletions_through(site):
         a.wait_for("ssh/keys/carl", None)
         _wait_finding(site[1], "sync_paused")
         expect(b.text("ssh/keys/anna") == "anna\n" and a.text("ssh/keys/dora") is None, "the rest waits")
-        expect("sent     /etc/ssh/keys/anna" not in b.sync(f"push {KEYS}"), "a push does not undo what waits")
+        expect("published  /etc/ssh/keys/anna" not in b.sync(f"push {KEYS}"), "a push does not undo what waits")
         b.sync(f"resume {KEYS}")
         b.wait_for("ssh/keys/anna", "anna\nnew\n")
         a.wait_for("ssh/keys/dora", "draft\n")

@@ -207,7 +207,7 @@ def root_can_edit_while_only_its_reserve_is_left(site):
             a.sh(f"{APP}; chown redis app/other; etcfs sync add /etc/app; "
                  "setpriv --reuid 5 --regid 60 --clear-groups cat /dev/zero >fill || echo two | tee app/main app/other")
             said = a.sync("add /etc/app", status=1)
-            expect("sent     /etc/app/main" in said and "other: it changed while the disk was full" in said, said)
+            expect("published  /etc/app/main" in said and "other: it changed while the disk was full" in said, said)
         finally:
             sh("umount -l etc", cwd=a.root)
 
@@ -333,7 +333,7 @@ def files_that_are_checked_together_are_held_together(site):
         expect(site[1].etcfs("get", "/app/main") == "one\n", "nothing was published")
         a.sync("push /etc/app/main /etc/app/table")
         a.sh("echo later >app/main")
-        expect("sent     /etc/app/main" in a.sync(f"add /etc/app {check}", status=1), "a later edit stands alone")
+        expect("published  /etc/app/main" in a.sync(f"add /etc/app {check}", status=1), "a later edit stands alone")
         a.sh("touch app/needs")
         expect("depends on a file that is on hold" in a.sync(f"add /etc/app {check}", status=1), "unless it needs it")
 

@@ -94,7 +94,7 @@ def a_pause_needs_no_daemon_and_survives_add(site):
 def status_shows_the_named_paths(site):
     with site.syncing(1, APP, path="/etc/app /etc/hosts") as (a,):
         expect(a.sync("status") == a.sync(""), "status is the default")
-        expect(a.sync("status /etc/app") == "same     /etc/app\n", "a path selects")
+        expect(a.sync("status /etc/app") == "same       /etc/app\n", "a path selects")
 
 
 def a_dry_run_changes_nothing(site):
@@ -103,7 +103,7 @@ def a_dry_run_changes_nothing(site):
         b.sh("mkdir app new; echo mine | tee app/main app/extra new/file")
         before = tree(b.root), site[1].etcfs("log", "--json", "-n1")
         words = "add --dry-run --yes /etc/app /etc/new --check 'touch $ROOT/ran' --reload 'touch $ROOT/ran'"
-        _says(b.sync(words), "-mine\n+one", "to take  /etc/app/extra (removed)", "to send  /etc/new/file")
+        _says(b.sync(words), "-mine\n+one", "to apply   /etc/app/extra (removed)", "to publish /etc/new/file")
         expect(len(json.loads(b.sync(f"{words} --json"))["paths"]) == 2, "the JSON has both paths")
         b.sync("add -n /etc/new /etc/new/file", status=1)
         expect((tree(b.root), site[1].etcfs("log", "--json", "-n1")) == before, "both sides are unchanged")

@@ -89,7 +89,7 @@ def the_own_line_of_hosts_stays(site):
 def add_asks_before_it_replaces_and_keeps_the_old_files(site):
     with site.machines(2) as (a, b):
         a.sh(APP)
-        expect("sent     /etc/app/main" in a.sync("add /etc/app/"), "add names what it sends")
+        expect("published  /etc/app/main" in a.sync("add /etc/app/"), "add names what it sends")
         b.sh("mkdir app; echo mine >app/main; echo extra >app/extra")
         said = b.sync("add app", status=1)
         expect("-mine\n+one\n" in said and "--yes" in said and b.paths() == {}, f"a script adds nothing:\n{said}")
@@ -407,7 +407,7 @@ def roles_and_own_files(site):
                       "--except ./top") as (a, b):
         expect("keep --except" in a.sync("add /etc/app --except ''", status=1), "none is dropped in silence")
         expect(sorted(tree(site[1] / "staging/app")) == ["conf.d", "conf.d/site", "main"], "the key has the rest")
-        expect("same     /etc/app as /staging/app\n" == a.sync(""), "etcfs sync names the key")
+        expect("same       /etc/app as /staging/app\n" == a.sync(""), "etcfs sync names the key")
         b.sh("rm -r app/conf.d")
         a.wait_for("app/conf.d/site", None)
         _passes(a, b, "1")
@@ -455,7 +455,7 @@ def edits_without_the_node_are_sent_later(site):
         b.sh("echo alone >app/main")
         a.sh("echo meanwhile >app/conf.d/site")
         said = b.sync("")
-        expect("waiting  /etc/app: " in said and "waiting  /etc/app/main" in said, f"it waits:\n{said}")
+        expect("waiting    /etc/app: " in said and "waiting  /etc/app/main" in said, f"it waits:\n{said}")
         b.node.start().wait_ready()
         a.wait_for("app/main", "alone\n")
         b.wait_for("app/conf.d/site", "meanwhile\n")
