@@ -158,6 +158,13 @@ def other_rpm(site, machine, version, program=None):
            f"-D '_build_id_links none' spec && mv RPMS/*/*.rpm {machine / 'root/other.rpm'}", cwd=folder)
 
 
+def expect_only_the_steps(machine, said):
+    """An upgrade has printed no warning, and has named a page that the machine has."""
+    lines = re.findall("etcfs: .*", said)
+    expect(len(lines) == 1 and "the steps of this upgrade" in lines[0], said)
+    machine.run(f"test -s {lines[0].split()[-1]}")
+
+
 def rpm(machine, words):
     """The machine's rpm database is empty, because its system was installed with dpkg."""
     said = machine.run(f"cd /root && rpm --nodeps {words}")
@@ -185,7 +192,7 @@ def an_rpm_upgrade_keeps_the_mount_and_restarts_sync(site):
     before = machine.run(show)
     other_rpm(site, machine, "90")
     with keeping_the_mount(site, machine):
-        expect("etcfs:" not in (said := rpm(machine, "--upgrade other.rpm")), said)
+        expect_only_the_steps(machine, rpm(machine, "--upgrade other.rpm"))
     until(lambda: machine.run(show) not in (before, "MainPID=0\n"), READY_SECONDS, "the new sync service is running")
 
 
@@ -226,7 +233,8 @@ def upgrade_to_portable(site, machine, package):
     site.copy(machine, "*.deb")
     with keeping_the_mount(site, machine):
         said = machine.run(f"cd /root && {PAGE.take('The package', 'apt install')[0].text} --yes")
-    expect("etcfs:" not in said.replace("etcfs:amd64", "") and "1 upgraded" in said, said)
+    expect("1 upgraded" in said, said)
+    expect_only_the_steps(machine, said)
     expect("librocksdb" not in machine.run("ldd /usr/sbin/etcfsd"), "the portable daemon is installed")
     machine.reboot()  # the units have moved from /lib to /usr/lib
     expect(machine.run("cat /etc.d/file") == "kept\n", "the daemon is still enabled")

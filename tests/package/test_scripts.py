@@ -73,19 +73,35 @@ def a_daemon_that_is_too_old_keeps_running(_):
         expect("keeps running" not in _upgrade(package, "inactive", "0.7.0", "")[0], "a stopped daemon needs no steps")
 
 
+def _package_scripts(old, new, rpm_versions=2):
+    """What the rpm's %post and the deb's postinst print, if after_install only prints its direction."""
+    scriptlet = load(SOURCE / "packaging/etcfs.spec").split("%post\n#FUNCTIONS#")[1].split("%preun")[0]
+    scriptlet = scriptlet.replace("%%", "%").replace("%{version}", new)
+    postinst = load(SOURCE / "debian/etcfs.postinst").replace("dpkg-query", "dpkg_query")
+    stubs = (f". {SOURCE}/packaging/maintainer.sh; has_systemd() {{ :; }}; running_release() {{ echo {old}; }}; "
+             f"after_install() {{ echo $2; }}; dpkg_query() {{ echo {new}~deb12; }}")
+    return [sh(f"{stubs}; set -- {rpm_versions}\n{scriptlet}"),
+            sh(f"{stubs}; set -- configure '{old and f'{old}~deb12'}'\n{postinst}")]
+
+
+def only_an_upgrade_points_to_its_steps(_):
+    for said in _package_scripts("0.9.0", "0.10.0"):
+        heading, page = re.fullmatch(r'etcfs: .* "(.*)" in /usr/share/doc/etcfs/(\S+)\nupgrade\n', said).groups()
+        expect(page in load(SOURCE / "debian/docs").split(), f"the packages install {page}")
+        expect(f"# {heading}\n" in load(SOURCE / page), f"{page} has the section: {said}")
+    for said in *_package_scripts("0.10.0", "0.9.0"), *_package_scripts("", "0.10.0", rpm_versions=1):
+        expect("etcfs:" not in said, f"a downgrade and a first installation have no steps: {said}")
+
+
 def versions_are_compared_by_their_numbers(_):
     """As text or as fractions, 0.10.0 would come before 0.9.0."""
     for package in FORMATS.values():
         major, minor, _ = OLDEST.split(".")
         newer = f"{major}.{10 ** len(minor)}.0"
         expect("reload etcfsd.service" in _upgrade(package, "active", newer, newer)[1], f"{newer} is not too old")
-    scriptlet = load(SOURCE / "packaging/etcfs.spec").split("%post\n#FUNCTIONS#")[1].split("%preun")[0]
     for old, new, direction in ("0.9.0", "0.10.0", "upgrade"), ("0.10.0", "0.9.0", "downgrade"):
-        stubs = (f"has_systemd() {{ :; }}; running_release() {{ echo {old}; }}; after_install() {{ echo $2; }}; "
-                 f"dpkg_query() {{ echo {new}~deb12; }}; set -- configure {old}~deb12\n")
-        postinst = load(SOURCE / "debian/etcfs.postinst").replace("dpkg-query", "dpkg_query")
-        for script in scriptlet.replace("%%", "%").replace("%{version}", new), postinst:
-            expect(sh(stubs + script) == f"{direction}\n", f"from {old} to {new}:\n{script}")
+        for said in _package_scripts(old, new):
+            expect(said.splitlines()[-1] == direction, f"from {old} to {new}: {said}")
 
 
 def all_agree_on_the_oldest_release(_):
@@ -100,4 +116,4 @@ def all_agree_on_the_oldest_release(_):
 if __name__ == "__main__":
     run(contextlib.nullcontext(), no_script_waits_for_a_unit_that_may_wait_for_the_daemon,
         only_the_deb_obeys_policy_rc_d, a_daemon_that_is_too_old_keeps_running, versions_are_compared_by_their_numbers,
-        all_agree_on_the_oldest_release)
+        only_an_upgrade_points_to_its_steps, all_agree_on_the_oldest_release)
