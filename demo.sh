@@ -8,6 +8,7 @@ set -eu
 
 demo_dir=${TMPDIR:-/tmp}/etcfs-demo
 nodes="n1 n2 n3"
+script=/etc/profile.d/editor.sh # the file that is synced
 
 say() {
 	printf '%s\n' "$*"
@@ -51,7 +52,7 @@ say_what_is_left_out() {
 	[ -n "$no_fuse" ] || return 0
 	say "etcfs cannot be mounted here: $no_fuse." | fold -s -w 100
 	say "The demo will use etcfs put, get, watch and log instead."
-	[ "$mounts" != none ] || say "It also leaves out etcfs sync, which needs a private /etc for each node."
+	[ "$mounts" != none ] || say "It also leaves out etcfs sync and compare, which need a private /etc."
 }
 
 # ---- processes ----
@@ -167,7 +168,7 @@ remove_directory() {
 clean_up() {
 	status=$?
 	trap '' EXIT INT TERM HUP
-	stop TERM "$demo_dir/events" "$demo_dir"/n?/sync.log
+	stop TERM "$demo_dir/events" "$demo_dir"/n?/record.log "$demo_dir"/n?/sync.log
 	stop TERM "$demo_dir"/n?/log
 	remove_directory
 	exit $status
@@ -240,15 +241,35 @@ has_failed_check() {
 	(enter "$1" 'etcfs sync --json') | grep -q '"held"'
 }
 
-show_sync() {
-	heading "etcfs sync: an edit spreads, and a typo does not"
-	say "Each node gets a private /etc. The /etc of this machine is not touched."
-	script=/etc/profile.d/editor.sh
+create_private_etcs() {
 	for node in $nodes; do
-		mkdir -p "$node/root/etc/profile.d" "$node/root/var/lib" "$node/root/run"
+		mkdir -p "$node/root/etc/profile.d" "$node/root/etc/ssh" "$node/root/var/lib" "$node/root/run"
 		echo 'root:x:0:0::/:/bin/sh' >"$node/root/etc/passwd"
 		echo 'root:x:0:' >"$node/root/etc/group"
 		echo 'export EDITOR="nano"' >"$node/root$script"
+		printf '%s\n' 'Port 22' 'PermitRootLogin no' >"$node/root/etc/ssh/sshd_config"
+	done
+}
+
+comparison_has() {
+	etcfs --data-dir n1/data compare | grep -q "$1"
+}
+
+show_drift() {
+	heading "etcfs compare: a machine has drifted"
+	say "Each node gets a private /etc, and records it. The /etc of this machine is not touched."
+	for node in $nodes; do start "$node/record.log" enter "$node" 'exec etcfs record'; done
+	await "the three records" comparison_has '^3 machines: 0 different, .* 0 not compared'
+	show_on n2 "sed -i 's/Login no/Login yes/' /etc/ssh/sshd_config"
+	await "the edit to reach the record of n2" comparison_has 'n2 *differs'
+	show 'etcfs --data-dir n1/data compare --patch' || [ $? = 1 ] || fail "the comparison has failed"
+	stop TERM n?/record.log
+	etcfs --data-dir n1/data del --recursive /etcfs-machines >/dev/null # or health would report them as stale
+}
+
+show_sync() {
+	heading "etcfs sync: an edit spreads, and a typo does not"
+	for node in $nodes; do
 		start "$node/sync.log" enter "$node" 'exec etcfs sync serve'
 		await "etcfs sync on $node" grep -q sync_serves "$node/sync.log"
 		show_on "$node" "etcfs sync add /etc/profile.d --check 'sh -n $script'"
@@ -389,7 +410,11 @@ if [ -z "$no_fuse" ]; then
 else
 	show_keys
 fi
-[ $mounts = none ] || show_sync
+if [ $mounts != none ]; then
+	create_private_etcs
+	show_drift
+	show_sync
+fi
 show_failover
 say ""
 if [ "${2:-}" = --once ]; then say "The demo is done."; else keep_running; fi

@@ -30,7 +30,7 @@ server.set_inheritable(True)
 os.umask(0o077)
 os.execv(sys.argv[1], sys.argv[1:])"""]
 MOUNT, KEYS, SYNC, FAILOVER = "inotify events", "etcfs watch printed", "a typo does not", "The leader is killed"
-CRASH, OUTAGE = "The same inotifywait received", "Read-only file system"
+CRASH, OUTAGE, DRIFT = "The same inotifywait received", "Read-only file system", "+PermitRootLogin yes"
 
 
 class Demo(tempfile.TemporaryDirectory):
@@ -63,13 +63,13 @@ class Demo(tempfile.TemporaryDirectory):
 
     def expect_parts(self, devices, prefix, *parts):
         said = self.output(devices, prefix, self.top, "--once")
-        shown = tuple(part for part in (MOUNT, CRASH, OUTAGE, KEYS, SYNC, FAILOVER) if part in said)
+        shown = tuple(part for part in (MOUNT, CRASH, OUTAGE, KEYS, DRIFT, SYNC, FAILOVER) if part in said)
         expect(shown == parts and said.endswith("The demo is done.\n"), said)
 
 
 def root_sees_everything_even_beside_a_running_etcd(demo):
     expect(demo.output("fuse", [], "--probe") == "", "nothing is left out")
-    demo.expect_parts("fuse", IN_USE, MOUNT, CRASH, OUTAGE, SYNC, FAILOVER)
+    demo.expect_parts("fuse", IN_USE, MOUNT, CRASH, OUTAGE, DRIFT, SYNC, FAILOVER)
 
 
 def an_ordinary_user_sees_everything_and_can_join_in(demo):
@@ -78,7 +78,7 @@ def an_ordinary_user_sees_everything_and_can_join_in(demo):
     try:
         until(lambda: "PATH=" in load(place / "output") or process.poll() is not None, 120, "the demo has ended")
         said = load(place / "output")
-        expect(all(part in said for part in (MOUNT, CRASH, OUTAGE, SYNC, FAILOVER, "keep running")), said)
+        expect(all(part in said for part in (MOUNT, CRASH, OUTAGE, DRIFT, SYNC, FAILOVER, "keep running")), said)
         second = sh(f"TMPDIR={place} unshare --net {demo.top}/demo.sh {demo.top} --once", status=1)
         expect("another demo is running" in second, second)
         enter, prepare = (line.strip() for line in said.splitlines()[-2:])
