@@ -9,14 +9,14 @@ import re
 
 from lib.harness import expect, scaled, sh, until
 from lib.runner import after, run
-from machines import READY_SECONDS, Site, config_folder
+from machines import READY_SECONDS, Site
 from manual import TOP, Page, all_pages, expect_all_run, follow, paste
 
 UPGRADE, SECURITY, CERTIFICATES, CLIENTS, PERMISSIONS, MONITORING, CONTROL, BACKUP = PAGES = [Page(name) for name in (
     "docs/upgrade.md", "docs/security.md", "docs/certificates.md", "docs/etcd.md", "docs/permissions.md",
     "docs/monitoring.md", "docs/internals/control-socket.md", "docs/internals/backup-format.md")]
-INSTALL, CLUSTER, HISTORY, HEALTH, OBSERVERS, OBSERVERS_REFERENCE = MANUAL = [
-    Page(f"docs/{name}.md") for name in ("install", "cluster", "history", "health", "observers", "observers-reference")]
+INSTALL, CLUSTER, HISTORY, HEALTH, OBSERVERS = MANUAL = [
+    Page(f"docs/{name}.md") for name in ("install", "cluster", "history", "health", "observers")]
 HISTORY_REFERENCE = Page("docs/history-reference.md")
 ARCHITECTURE = Page("docs/internals/architecture.md")
 SECRET, PATIENCE = "a secret", 1200
@@ -155,11 +155,11 @@ def an_observer_gets_the_files_of_its_profile(site):
 
 @after(an_observer_gets_the_files_of_its_profile)
 def an_observer_needs_no_setup(site):
-    option, start = OBSERVERS_REFERENCE.take("Without etcfs setup")
-    expect(option.text in site[1].run(f"cat {config_folder()}/etcfsd.conf"), "etcfs setup has written the line")
+    """As the help of `etcfs cert observer` describes it."""
     site[1].run("rm -r /etc/etcfs-ca/web && etcfs cert observer web && "
                 f"scp -r /etc/etcfs-ca/web {site[10].address}:/etc/etcfs-certificates")
-    site[10].start(start.text)
+    site[10].start("mkdir -p /etc.d && etcfsd --observe https://10.0.0.1:2382 --certificates /etc/etcfs-certificates "
+                   "--data-dir /var/lib/etcfs --mount /etc.d")
     wait_for(site[10], "cat /etc.d/ssh/keys/anna", "key\n")
     site[10].power_off()
 

@@ -135,7 +135,7 @@ def the_survivor_edits_and_undoes_until_the_other_is_back(site):
     with requests(site):
         n2.run(nginx("return 200 offline"))
         wait_served("offline", n2)
-        log, restore = PAGE.take("While one machine is down")
+        log, restore = Page("docs/history.md").take("Without a quorum")
         expect(SITE in paste(n2, log.text), "the history can be read")
         command = restore.text.replace("-10m", site.history[0][0]).replace("--local", "--local --yes")
         expect("no quorum" in n2.run(command.replace("--local", ""), 1), "a script fails")

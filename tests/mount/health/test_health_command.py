@@ -20,7 +20,8 @@ QUIET = ("--exclude", "slow_disk", "--exclude", "lag")  # a busy machine has the
 def the_manual_explains_each_finding(_):
     table = (SOURCE / "replica/health/finding_kinds.c").read_text()
     names = re.findall(r'^ +\[FINDING_\w+\] =\s+\{"(\w+)"', table, re.MULTILINE)
-    explained = re.findall(r"^\| `([a-z_]+)` \|", (SOURCE / "docs/health.md").read_text(), re.MULTILINE)
+    section = (SOURCE / "docs/etcfs.1.in").read_text().split("\n.Sh FINDINGS\n")[1].split("\n.Sh ")[0]
+    explained = re.findall(r"^\.It Li (\w+)$", section, re.MULTILINE)
     expect(names and names == explained, f"the program has {names}, and the manual {explained}")
 
 
