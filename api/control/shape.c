@@ -87,8 +87,7 @@ static char *shape_node(struct kv_view *view, const struct kv_change *change, st
 	return shape_member(view, change->proposer, arena);
 }
 
-Etcfs__Control__Change *shape_change(struct kv_view *view, const struct kv_change *change, struct bytes key,
-                                     struct arena *arena)
+Etcfs__Control__Authorship shape_authorship(const struct kv_change *change, struct arena *arena)
 {
 	/* Only root acts for somebody else. Another user's login is just the name of the account. */
 	struct kv_author author = change->author;
@@ -97,6 +96,15 @@ Etcfs__Control__Change *shape_change(struct kv_view *view, const struct kv_chang
 	const struct kv_author login = {.is_known = change->login.uid != 0 && author.uid == 0,
 	                                .uid = change->login.uid,
 	                                .name = bytes_of_string(change->login.name)};
+	return (Etcfs__Control__Authorship){.base = PROTO_BASE(etcfs__control__authorship),
+	                                    .author = shape_author(&author, arena),
+	                                    .login = shape_author(&login, arena)};
+}
+
+Etcfs__Control__Change *shape_change(struct kv_view *view, const struct kv_change *change, struct bytes key,
+                                     struct arena *arena)
+{
+	const Etcfs__Control__Authorship users = shape_authorship(change, arena);
 	Etcfs__Control__Change *message = arena_take(arena, sizeof *message);
 	*message = (Etcfs__Control__Change){
 	    .base = PROTO_BASE(etcfs__control__change),
@@ -104,8 +112,8 @@ Etcfs__Control__Change *shape_change(struct kv_view *view, const struct kv_chang
 	    .time = shape_time(change->time_ns, arena),
 	    .node = shape_node(view, change, key, arena),
 	    .event_count = change->event_count,
-	    .author = shape_author(&author, arena),
-	    .login = shape_author(&login, arena),
+	    .author = users.author,
+	    .login = users.login,
 	};
 	return message;
 }

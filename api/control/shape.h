@@ -19,6 +19,7 @@ enum shape_values { SHAPE_WITH_VALUES, SHAPE_WITHOUT_VALUES };
 Etcfs__Control__Record *shape_record(const struct kv_record *record, enum shape_values values, struct arena *arena);
 /* Borrows the record. */
 Etcfs__Control__Event *shape_event(const struct kv_event *event, enum shape_values values, struct arena *arena);
+Etcfs__Control__Authorship shape_authorship(const struct kv_change *change, struct arena *arena);
 /* Without events. The view gives the name of the proposer. */
 /* `key` is one of the keys that it has changed. */
 Etcfs__Control__Change *shape_change(struct kv_view *view, const struct kv_change *change, struct bytes key,
