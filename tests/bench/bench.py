@@ -19,6 +19,7 @@ from pathlib import Path
 
 import bench_api
 import bench_backup
+import bench_breadth
 import bench_cold
 import bench_directories
 import bench_files
@@ -40,13 +41,14 @@ from lib.harness import BUILDDIR, sh
 
 ROUNDS = 5
 COMPARING = ("short", "writes", "reads", "cold", "memory", "floor", "programs", "age", "pauses", "full-year",
-             "past", "full-cache")
+             "past", "breadth", "full-cache")
 PAGE = {"writes": bench_files.writes, "events": bench_files.latency_of_events, "reads": bench_files.reads,
         "cold": bench_cold.cold, "readers": bench_files.beside_readers, "container": bench_files.in_a_container,
         "trees": bench_files.trees, "sync": bench_sync.sync, "api": bench_api.calls, "memory": bench_memory.memory,
         "observers": bench_observers.observers, "stages": bench_stages.stages, "history": bench_history.history,
         "floor": bench_limits.floor, "programs": bench_limits.tree_programs, "age": bench_limits.age,
-        "pauses": bench_pauses.pauses, "past": bench_past.past, "record": bench_record.record}
+        "pauses": bench_pauses.pauses, "past": bench_past.past, "breadth": bench_breadth.breadth,
+        "record": bench_record.record}
 PARTS = {**PAGE, "short": bench_short.short_form, "clients": bench_api.all_clients, "compaction": bench_api.compaction,
          "million": bench_memory.million, "backup": bench_backup.bench_backups, "tls": bench_tls.tls,
          "directories": bench_directories.bench_directories, "large-files": bench_files.large_files,

@@ -73,18 +73,17 @@ def _saves(side, where, writers):
 
 
 def puts_with_defaults(options):
-    with in_use() as cluster, Etcd(3) as etcd, contextlib.ExitStack() as stack:
-        ours = Ours(cluster)
+    """The watcher has a cluster of its own, because changes are still repeated for some seconds after it has gone."""
+    with in_use() as cluster, in_use() as watched_cluster, Etcd(3) as etcd, contextlib.ExitStack() as stack:
+        ours, watched = Ours(cluster), Ours(watched_cluster)
         formers = [Ours(stack.enter_context(in_use(program=options.former / "etcfsd")))] if options.former else []
         fill(etcd)
-        settle(ours, etcd, *formers)
-        table = _write_table("Puts")
-        _write_rows(options, table, {
-            "put, etcd": partial(_puts, etcd), "put, etcfs": partial(_puts, ours),
-            **{"put, the former build": partial(_puts, former) for former in formers}})
-        # Afterwards, because changes are repeated for some seconds after their watcher has gone.
-        with watching(*cluster.followers()[0].mount.glob("d0*")) as count:
-            _write_rows(options, table, {"put, etcfs, with inotify at a follower": partial(_puts, ours)})
+        settle(ours, watched, etcd, *formers)
+        with watching(*watched_cluster.followers()[0].mount.glob("d0*")) as count:
+            _write_rows(options, _write_table("Puts"), {
+                "put, etcd": partial(_puts, etcd), "put, etcfs": partial(_puts, ours),
+                **{"put, the former build": partial(_puts, former) for former in formers},
+                "put, etcfs, with inotify at a follower": partial(_puts, watched)})
             expect(count() > 0, "the watcher got events")
 
 

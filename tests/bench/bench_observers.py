@@ -79,7 +79,7 @@ def _turn(cluster, watchers, divisor):
 
 def _saves(options, plain, observed, nodes):
     with contextlib.ExitStack() as stack:
-        watchers = [stack.enter_context(Watcher(node / "web", "CLOSE_WRITE")) for node in nodes]
+        watchers = [stack.enter_context(Watcher("CLOSE_WRITE", node / "web")) for node in nodes]
         none, many = by_turns(MORE_TURNS * options.rounds, lambda: _turn(plain, [], options.divisor),
                               lambda: _turn(observed, watchers, options.divisor))
         for base, ours in zip(none, many):

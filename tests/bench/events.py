@@ -11,11 +11,11 @@ WATCH = BUILDDIR / "tests/support/watch"
 
 
 class Watcher:
-    """The times of the events in a directory, by file, on the clock of clock()."""
+    """The times of the events in some directories, by file, on the clock of clock()."""
 
-    def __init__(self, folder, mask):
-        self._process = subprocess.Popen([WATCH, "--time", mask, f"D={folder}"], text=True, stdin=subprocess.PIPE,
-                                         stdout=subprocess.PIPE)
+    def __init__(self, mask, *folders):
+        self._process = subprocess.Popen([WATCH, "--time", mask, *(f"D={folder}" for folder in folders)], text=True,
+                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         expect(self._process.stdout.readline() == "ready\n", "the watch exists")
 
     def next(self):
@@ -42,7 +42,7 @@ def _percentiles(times_ns):
 def one_by_one(there, here, count):
     """Returns the time until the event of a save is read: from the start of the save, and from its end."""
     from_begin, from_end = [], []
-    with Watcher(here, "CLOSE_WRITE") as watcher:
+    with Watcher("CLOSE_WRITE", here) as watcher:
         for turn in range(count):
             begin = clock()
             save(there / "file", f"{turn:256}")

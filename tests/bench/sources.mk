@@ -16,6 +16,7 @@ EXTRA_DIST += \
 	tests/bench/bench.py \
 	tests/bench/bench_api.py \
 	tests/bench/bench_backup.py \
+	tests/bench/bench_breadth.py \
 	tests/bench/bench_cold.py \
 	tests/bench/bench_directories.py \
 	tests/bench/bench_files.py \
