@@ -13,6 +13,8 @@ int subprocess_start(const struct subprocess *child, pid_t *ret_pid)
 	posix_spawn_file_actions_init(&actions);
 	if (child->directory != NULL)
 		posix_spawn_file_actions_addfchdir_np(&actions, *child->directory);
+	for (size_t at = 0; at < child->descriptor_count; at++)
+		posix_spawn_file_actions_adddup2(&actions, child->descriptors[at].from, child->descriptors[at].to);
 	if (child->input != NULL)
 		posix_spawn_file_actions_adddup2(&actions, *child->input, STDIN_FILENO);
 	if (child->output != NULL)

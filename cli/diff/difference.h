@@ -20,7 +20,8 @@ struct difference_side {
 [[nodiscard]] enum cli_exit difference_show(const struct invocation *invocation, const struct difference_side sides[2],
                                             const char *path);
 /* Prints the change of one file in this revision of the cluster, also the text of a file that is added or removed.
- * NULL: there was no file before or after it. EXIT_OK, whether they differ or not. */
+ * NULL: there was no file before or after it. EXIT_OK, whether they differ or not. The output may wait until the
+ * caller calls batch_finish() (cli/diff/batch.h). */
 [[nodiscard]] enum cli_exit difference_show_file(const struct invocation *invocation, int64_t revision,
                                                  const Etcfs__Control__TreeEntry *before,
                                                  const Etcfs__Control__TreeEntry *after, struct arena *arena);

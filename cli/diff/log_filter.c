@@ -15,6 +15,7 @@
 /* Reading begins this long after --until. An edit that goes on beyond that time is then recognized, and left out
  * instead of being shown in part. */
 enum { FILTER_MARGIN_S = 60 };
+enum { FILTER_UNWANTED_MAX = 100 }; /* A node ignores any more. */
 
 static enum err filter_find_revision(const struct invocation *invocation, const char *when, struct arena *arena,
                                      int64_t *ret_revision)
@@ -110,12 +111,31 @@ static bool user_has_uid(const Etcfs__Control__Author *user, const char *uid, st
 	return user != NULL && strcmp(arena_format(arena, "%" PRIu32, user->uid), uid) == 0;
 }
 
-bool log_filter_shows(const struct log_filter *filter, const Etcfs__Control__Change *change)
+static bool filter_shows_author(const struct log_filter *filter, const Etcfs__Control__Change *change)
 {
 	AUTO_ARENA struct arena arena = {0};
-	if (filter->until.when != NULL && filter_compare(change, &filter->until) > 0)
-		return false;
 	return !filter->has_author || regexec(&filter->author, author_name(change, &arena), 0, NULL, 0) == 0 ||
 	       user_has_uid(change->author, filter->author_text, &arena) ||
 	       user_has_uid(change->login, filter->author_text, &arena);
+}
+
+bool log_filter_shows(const struct log_filter *filter, const Etcfs__Control__Change *change)
+{
+	return (filter->until.when == NULL || filter_compare(change, &filter->until) <= 0) &&
+	       filter_shows_author(filter, change);
+}
+
+void log_filter_narrow(const struct log_filter *filter, const Etcfs__Control__Change *change, struct arena *arena,
+                       Etcfs__Control__LogRequest *request)
+{
+	for (size_t at = 0; at < request->n_unwanted; at++)
+		if (author_user_compare(request->unwanted[at]->author, change->author) == 0 &&
+		    author_user_compare(request->unwanted[at]->login, change->login) == 0)
+			return;
+	if (request->n_unwanted == FILTER_UNWANTED_MAX || filter_shows_author(filter, change))
+		return;
+	const Etcfs__Control__Authorship users = {
+	    .base = PROTO_BASE(etcfs__control__authorship), .author = change->author, .login = change->login};
+	request->unwanted = arena_more(arena, request->unwanted, request->n_unwanted, sizeof(void *));
+	request->unwanted[request->n_unwanted++] = control_copy(&users.base, arena);
 }

@@ -7,6 +7,9 @@
 #include "api/control/control.h"
 #include "cli/common/moment.h"
 
+/* With --author, the first page is short, because it mainly reveals whose changes are unwanted. */
+enum { LOG_FILTER_FIRST_CHANGES = 50 };
+
 struct log_filter {
 	struct moment since, until; /* `when` is NULL if the option is missing. Both are inclusive. */
 	const char *author_text;    /* It also matches a user whose uid it is. */
@@ -19,6 +22,11 @@ struct log_filter {
 [[nodiscard]] enum cli_exit log_filter_read(const struct invocation *invocation, struct arena *arena,
                                             struct log_filter *filter);
 void log_filter_fini(struct log_filter *filter);
+
+/* Adds the author of the change to the request's unwanted ones, if the filter never shows that author. The node can
+ * then spare itself the work on their changes. It need not, so log_filter_shows() still has to see every change. */
+void log_filter_narrow(const struct log_filter *filter, const Etcfs__Control__Change *change, struct arena *arena,
+                       Etcfs__Control__LogRequest *request);
 
 /* The log is read backwards, so it ends with the first change that is too old. */
 bool log_filter_has_ended(const struct log_filter *filter, const Etcfs__Control__Change *change);

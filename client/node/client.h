@@ -69,7 +69,7 @@ void client_close(struct client *client);
  * does not wait. */
 [[nodiscard]] bool client_hears(struct client *client, uint64_t wait_ms);
 
-/* Makes one call, on a connection of its own unless it is a remote read (client/node/kept.h). If the daemon ends
+/* Makes one call, on a connection of its own unless a read finds a kept one (client/node/kept.h). If the daemon ends
  * without an answer, the next one gets a read again, but never a change. */
 [[nodiscard]] enum cli_exit client_ask(const struct invocation *invocation, const char *method,
                                        const ProtobufCMessage *request, struct arena *arena, void *ret_response);

@@ -19,6 +19,7 @@ MOUNT_TESTS = \
 	tests/mount/commands/test_log.py \
 	tests/mount/commands/test_log_edits.py \
 	tests/mount/commands/test_log_git.py \
+	tests/mount/commands/test_long_output.py \
 	tests/mount/commands/test_mount_etc.py \
 	tests/mount/commands/test_profile.py \
 	tests/mount/commands/test_restore.py \

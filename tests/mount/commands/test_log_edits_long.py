@@ -60,11 +60,11 @@ def _writing(team, write, count):
 
 
 def _requests(team, words):
-    """How many requests a command makes. Each has its own connection."""
+    """How many requests a command makes. Each is sent with one system call."""
     began = time.monotonic()
-    said = sh(f"strace -e trace=connect {BUILDDIR}/etcfs --data-dir {team[1].data} {words} {team.key}", status=None)
-    print(f"{words}: {said.count('control.sock')} requests, {time.monotonic() - began:.2f} s")
-    return said.count("control.sock")
+    said = sh(f"strace -e trace=sendto {BUILDDIR}/etcfs --data-dir {team[1].data} {words} {team.key}", status=None)
+    print(f"{words}: {said.count('sendto(')} requests, {time.monotonic() - began:.2f} s")
+    return said.count("sendto(")
 
 
 def a_busy_etcd_client_does_not_disturb_an_edit(team):

@@ -232,7 +232,7 @@ def the_cost_follows_the_edit(team):
     team.begin(f"mkdir many a z; etcfs import --to $KEY/many {source}")
 
     def count_calls():
-        return sh(f"strace -e trace=connect {_undo_on(team[1])} {team.edit('touch a/f z/f')}").count("connect(")
+        return sh(f"strace -e trace=sendto {_undo_on(team[1])} {team.edit('touch a/f z/f')}").count("sendto(")
     calls = count_calls()
     expect(os.listdir(team.top / "a") == [] and len(os.listdir(team.top / "many")) == 9000, "only two files are gone")
     team.begin("mkdir a z")

@@ -1,6 +1,7 @@
 # The tests of cli/.
 CLI_TESTS = \
 	tests/unit/cli/test_command \
+	tests/unit/cli/diff/test_batch \
 	tests/unit/cli/diff/test_lines \
 	tests/unit/cli/local/test_local \
 	tests/unit/cli/cluster/test_member_note \
@@ -17,6 +18,7 @@ QUICK_TESTS += $(CLI_TESTS)
 tests_unit_cli_test_command_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=locate_is_on_mount
 tests_unit_cli_test_command_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_common_test_moment_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
+tests_unit_cli_diff_test_batch_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_diff_test_lines_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
 tests_unit_cli_local_test_local_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=file_write_all
 tests_unit_cli_local_test_local_LDADD = $(CLI_LIBS) $(UNIT_LIBS)
