@@ -13,6 +13,7 @@ import time
 
 from lib.cluster import Cluster
 from lib.harness import IS_EMULATED, LINUX, Failure, expect, load, save, scaled, sh, until
+from lib.metrics import Metrics
 from lib.recorder import Recorder
 from lib.restarts import restart
 from lib.runner import run
@@ -246,6 +247,30 @@ def a_local_change_raises_its_events_once(cluster):
             expect(normal(local) == normal(expected), f"{name}: {'; '.join(local)}, and on tmpfs {'; '.join(expected)}")
 
 
+def a_save_is_repeated_with_six_requests(cluster):
+    """One change saves all files. The rest of the limit is for the marks."""
+    def apply(text):
+        for number in range(count):
+            save(tree / str(number), text)
+        cluster[1].etcfs("apply", "--yes", "--to", "/counted", tree)
+
+    def requests():
+        return sum(value for _, value in Metrics(cluster[2]).all("etcfs_mount_requests_total"))
+
+    tree, count = cluster.folder / "counted", 100
+    tree.mkdir()
+    apply("old")
+    os.mkdir(cluster[1] / "counted-marks")
+    recorder = Recorder({"d": cluster[2] / "counted"}, cluster[2] / "counted-marks")
+    recorder.begin(cluster[1] / "counted-marks")
+    before = requests()
+    apply("new")
+    events = [line for line in recorder.end(cluster[1] / "counted-marks") if "CLOSE_WRITE" in line]
+    each = (requests() - before) / count
+    expect(len(events) == count, f"{count} saves raise {len(events)} events")
+    expect(each <= 6.5, f"an event takes {each:.2f} requests")
+
+
 def a_read_after_the_event_returns_the_new_content(cluster):
     prepare(cluster[1] / "fresh")
     here = cluster[2] / "fresh"
@@ -394,10 +419,11 @@ if __name__ == "__main__":
         run(Cluster(2), print_table, flags=["--table"])
     else:
         options = {"reads": "local"} if "--local" in sys.argv else {}
+        counted = [] if options else [a_save_is_repeated_with_six_requests]
         run(Cluster(2, **options), each_change_raises_the_same_events_as_on_tmpfs,
             changes_by_clients_raise_the_events_of_their_result,
             a_change_by_a_client_of_this_node_raises_events, a_local_change_raises_its_events_once,
             a_read_after_the_event_returns_the_new_content, a_close_is_reported_when_the_writer_closes_the_file,
             a_close_does_not_overtake_the_last_save, a_close_is_reported_after_a_restart_in_place,
-            a_node_that_dies_closes_its_files, flags=["--local"],
+            *counted, a_node_that_dies_closes_its_files, flags=["--local"],
             seconds=600)  # each comparison starts two recorders
