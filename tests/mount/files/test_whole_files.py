@@ -29,19 +29,20 @@ def _open(cluster, name, text):
     return open(cluster[2] / name, "rb", buffering=0)
 
 
-def _across_a_save(cluster, name, old, new, go_on, opener=_open):
-    """Reads a part of `old`, saves `new`, and returns what `go_on` reads. Tries again if the machine was too slow."""
+def _across_a_save(cluster, name, old, new, go_on, opener=_open, begin=lambda file: file.read(3)):
+    """Reads a part of `old`, saves `new`, and returns what `go_on` reads. Tries again if the machine was too slow, or
+    if `begin` returns None."""
     for _ in range(TRIES):
         with opener(cluster, name, old) as file:
             began = time.monotonic()
-            first = file.read(3)
+            first = begin(file)
             save(cluster[1] / name, new)
             os.listdir(cluster[2].mount)
             is_in_time = time.monotonic() - began < MOMENT_SECONDS * 3 / 4
             found = first, go_on(file)
-        if is_in_time:
+        if is_in_time and first is not None:
             return found
-    return expect(False, f"one of {TRIES} saves takes less than {MOMENT_SECONDS} s")
+    return expect(False, f"one of {TRIES} saves takes less than {MOMENT_SECONDS} s, and follows the wanted read")
 
 
 def a_reader_stays_in_its_save(cluster):
@@ -170,13 +171,20 @@ def _open_under_a_lease(cluster, name, text):
     return file
 
 
-def _expect_old_text(cluster, name, opener):
-    found = b"".join(_across_a_save(cluster, name, "old text", "the new text", lambda file: file.read(), opener))
+def _expect_old_text(cluster, name, **ways):
+    found = b"".join(_across_a_save(cluster, name, "old text", "the new text", lambda file: file.read(), **ways))
     expect(found == b"old text", f"it reads {found}")
 
 
 def a_reader_of_cached_pages_stays_in_its_save(cluster):
-    """The daemon has seen only the open, and that was longer ago than it waits for a reader."""
+    """The daemon has seen only the open, and that was longer ago than it waits for a reader. The kernel can lose the
+    attributes during that pause: the lease may end, and a daemon drops them all shortly after its start. The read then
+    sends a request, which makes it an ordinary reader, so that try does not count."""
+    def begin(file):
+        parts = []
+        requests = cluster[2].requests_for(lambda: parts.append(file.read(3)), times=1)
+        return parts[0] if requests == 0 else None
+
     @contextlib.contextmanager
     def opener(_, name, text):
         save(cluster[1] / name, text)
@@ -185,7 +193,7 @@ def a_reader_of_cached_pages_stays_in_its_save(cluster):
             time.sleep(MOMENT_SECONDS * 1.2)
             yield file
 
-    _expect_old_text(cluster, "cached", opener)
+    _expect_old_text(cluster, "cached", opener=opener, begin=begin)
 
 
 def a_reader_that_opened_before_the_others_stays_in_its_save(cluster):
@@ -195,7 +203,7 @@ def a_reader_that_opened_before_the_others_stays_in_its_save(cluster):
             _read_whole(cluster[2] / name)
         return file
 
-    _expect_old_text(cluster, "early", opener)
+    _expect_old_text(cluster, "early", opener=opener)
 
 
 def an_open_file_does_not_delay_readers_for_a_whole_lease(cluster):
