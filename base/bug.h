@@ -68,6 +68,7 @@ enum bug {
 	BUG_OWN_NAME_KEPT,         /* rule 5 */
 	BUG_REPLAYED_NAME_KEPT,    /* rule 5 */
 	BUG_ATTRIBUTES_WITH_NAME,  /* rule 6 */
+	BUG_LATE_LISTING_KEPT,     /* rule 6 */
 	BUG_BUSY_NAME_KEPT,        /* rule 8 */
 	BUG_BUSY_LOOKUP_TRUSTED,   /* rule 8 */
 	BUG_SUSPENDED_FILE_KEPT,   /* rule 9 */

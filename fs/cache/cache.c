@@ -10,9 +10,8 @@
 
 void cache_review(struct cache *cache)
 {
-	uint64_t now_ms = clock_steady_ms();
-	cache_drop_leased(cache, now_ms * CLOCK_NS_PER_MS);
-	cached_names_sweep(cache->fs->names, now_ms);
+	cache_drop_leased(cache, clock_steady_ms() * CLOCK_NS_PER_MS);
+	cached_names_sweep(cache->fs->names, cached_names_now_ms());
 }
 
 struct cache *cache_new(struct fs *fs)

@@ -227,16 +227,20 @@ static enum err expirer_begin(struct expirer *expirer)
 
 /* A call such as a failed mkdir(2) ends with its lookup. The answer has woken the thread, so it has taken the answer if
  * it sleeps or is stopped again, or has ended. proc(5): the state follows the name, which is in parentheses. */
-static bool expirer_has_taken(int32_t thread)
+static enum taker_state expirer_taker_state(int32_t thread)
 {
 	char path[64], text[128] = "";
 	snprintf(path, sizeof path, "/proc/%d/task/%d/stat", (int)thread, (int)thread);
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
-		return kill(thread, 0) != 0 && errno == ESRCH;
+		return kill(thread, 0) != 0 && errno == ESRCH ? TAKER_IDLE : TAKER_BLOCKED;
 	const char *name_end = read(fd, text, sizeof text - 1) > 0 ? strrchr(text, ')') : NULL;
 	close(fd);
-	return name_end != NULL && name_end[1] == ' ' && name_end[2] != '\0' && strchr("STtZ", name_end[2]) != NULL;
+	if (name_end == NULL || name_end[1] != ' ' || name_end[2] == '\0')
+		return TAKER_BLOCKED;
+	if (name_end[2] == 'R')
+		return TAKER_RUNNING;
+	return strchr("STtZ", name_end[2]) != NULL ? TAKER_IDLE : TAKER_BLOCKED;
 }
 
 /* The kernel forgets most nodes afterwards, so their names need no call. If this fails, the calls just take longer. */
@@ -259,8 +263,8 @@ static enum err expirer_serve(struct expirer *expirer)
 	struct cached_name name;
 	if (cached_names_want_shrink(expirer->options.names))
 		return expirer_shrink(expirer);
-	if (!cached_names_next(expirer->options.names, clock_steady_ms(), &arena, &name)) {
-		cached_names_ask_takers(expirer->options.names, expirer_has_taken, clock_steady_ms());
+	if (!cached_names_next(expirer->options.names, cached_names_now_ms(), &arena, &name)) {
+		cached_names_ask_takers(expirer->options.names, expirer_taker_state, cached_names_now_ms());
 		return cached_names_sleep(expirer->options.names) ? ERR_OK : ERR_STOPPED;
 	}
 	enum err err = expirer_expire(expirer, &name);

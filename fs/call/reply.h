@@ -12,6 +12,14 @@
 bool reply_invalidate_attr(struct fs *fs, const struct node *node, int32_t thread);
 struct fuse_entry_param reply_param(struct call *call, fuse_ino_t parent, const char *name,
                                     const struct call_found *found);
+/* A listing under a read lease that brings inodes along. */
+struct reply_listing {
+	uint64_t number;          /* The result of cache_begin_listing(). */
+	struct cache_cover cover; /* The directory, in the view that the listing shows. */
+};
+/* As reply_param(), for an entry of that listing, and counts a lookup. False: the entry goes without its inode. */
+bool reply_param_listed(struct call *call, const struct reply_listing *listing, const char *name,
+                        const struct call_found *found, struct fuse_entry_param *ret_param);
 /* Answers with call->found, and counts a lookup of the kernel. */
 void reply_entry(struct call *call, fuse_ino_t parent, const char *name);
 /* The same for LOOKUP. */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Recovers the inodes, their places, and the names that the kernel has cached. No other thread uses the table yet. */
 #include "base/bug.h"
-#include "base/clock.h"
 #include "fs/follow/follow.h"
 #include "fs/node/node_table.h"
 #include "fs/restart/recovery.h"
@@ -120,13 +119,17 @@ bool recover_dentry(struct recovery *recovery, const Ledger__Record *record)
 	                                 .name = arena_dup_string(&arena, proto_bytes(dentry->name)),
 	                                 .type = dentry->type,
 	                                 .permissions = dentry->permissions,
-	                                 .was_doubted = dentry->was_doubted};
+	                                 .was_doubted = dentry->was_doubted,
+	                                 .is_brief = dentry->is_brief};
 	/* A confirmed name is not looked up again, but its file's attributes are cached only if the kernel is known to
 	 * have its permissions (rule 7 of fs/cache/cache.h). */
 	struct node *inode = recovery_inode(recovery, dentry->inode);
 	if (inode != NULL && !inode->is_directory && !dentry->was_doubted)
 		atomic_store(&node_cached(inode)->permissions, dentry->permissions);
+	/* A listing of the crashed daemon can bring attributes even after recovery_drop_attributes(). */
+	if (inode != NULL && !inode->is_directory && !HAS_BUG(ATTRIBUTES_OUTLIVE_CRASH))
+		atomic_store(&node_cached(inode)->is_long, true);
 	if (!HAS_BUG(NAMES_OUTLIVE_CRASH))
-		cached_names_recover(recovery->fs->names, &name, clock_steady_ms());
+		cached_names_recover(recovery->fs->names, &name, cached_names_now_ms());
 	return true;
 }

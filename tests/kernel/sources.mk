@@ -11,6 +11,7 @@ KERNEL_TESTS = \
 	tests/mount/files/test_paged_reads.py \
 	tests/mount/files/test_read_leases.py \
 	tests/mount/files/test_read_leases_soak.py \
+	tests/mount/files/test_walks.py \
 	tests/mount/files/test_whole_files.py \
 	tests/mount/commands/test_takeover.py \
 	tests/mount/commands/test_together.py \

@@ -485,7 +485,8 @@ class FaultyCluster(SteadyCluster):
         for node in self.nodes:
             if not node.process:
                 node.program = BUILDDIR / "tests/mount/faulty"
-                node.prefix = ["env", *self.variables, f"FAULTY_STALL={node.folder / 'stall'}", *node.prefix]
+                node.prefix = ["env", *self.variables, f"FAULTY_STALL={node.folder / 'stall'}",
+                               f"FAULTY_LATE_LISTING={node.folder / 'late'}", *node.prefix]
         super().start()
 
 

@@ -103,6 +103,19 @@ class Eyes:
     def open_listing(self, _):
         return sorted(found for found in os.listdir(self.directory) if found[0] != "~")
 
+    def walk(self, _):
+        """Listings bring the files along once the thread has looked one up. A hard-linked one is never cached."""
+        os.stat(self.folder.parent / "linked")
+        return sorted(self._walk(""))
+
+    def _walk(self, path):
+        for name in os.listdir(f"{self.folder}/{path}"):
+            if name[0] != "~":
+                facts = self.by_path(path + name)
+                yield path + name, facts
+                if stat.S_ISDIR(facts[0]):
+                    yield from self._walk(f"{path}{name}/")
+
     def rights(self, name):
         return os.getxattr(f"{self.folder}/{name}", LIST)
 
@@ -126,8 +139,8 @@ class Eyes:
 
 
 # The kernel keeps the attributes of files that were opened only briefly. So half of the directories get no `content`.
-WAYS = (Eyes.by_path, Eyes.by_descriptor, Eyes.open_objects, Eyes.listing, Eyes.open_listing, Eyes.rights,
-        Eyes.by_nobody, Eyes.by_nobody_after_stat, Eyes.content)
+WAYS = (Eyes.by_path, Eyes.by_descriptor, Eyes.open_objects, Eyes.listing, Eyes.open_listing, Eyes.walk,
+        Eyes.rights, Eyes.by_nobody, Eyes.by_nobody_after_stat, Eyes.content)
 
 
 class Talk:
@@ -136,6 +149,10 @@ class Talk:
     def __init__(self, nodes, local, name, seed, count=12, readers=()):
         self.chance, self.checks, self.turn, self.areas = random.Random(seed), 0, 0, []
         self.writers, self.changed, nodes = len(nodes), None, [*nodes, *readers]
+        for top in (local, nodes[0].mount):
+            os.makedirs(top / name)
+            save(top / name / "linked", "")
+            os.link(top / name / "linked", top / name / "linked-too")
         for at in range(count):
             for top in (local, nodes[0].mount):
                 os.makedirs(top / name / str(at) / "d")
@@ -172,6 +189,8 @@ class Talk:
         self.turn += 1
         area = self.areas[self.turn % len(self.areas)]
         ways = WAYS if self.turn % len(self.areas) % 2 else WAYS[:-1]
+        if self.chance.random() < 0.5:
+            self._check(area, [(Eyes.walk, "")], "before a change")
         while True:
             what, change = random_change(self.chance)
             names = [name for name in NAMES if name.split("/")[0] in what.split() or name in what.split()] or ["a"]

@@ -10,13 +10,15 @@
  * the last step of a new mount: with "refused" it fails, and with "slow" the daemon learns of its success a second
  * late.
  * FAULTY_NAMES_MAX replaces CACHED_NAMES_MAX. While the file that FAULTY_STOPPED_CLOCK names exists, the steady clock
- * does not pass the nanoseconds in it, a uint64_t.
+ * does not pass the nanoseconds in it, a uint64_t. If the file that FAULTY_LATE_LISTING names exists, the next answer
+ * with data waits: see faulty_hold_listing().
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fuse.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -49,6 +51,7 @@ static const char *const faulty_names[] = {
     [BUG_OWN_NAME_KEPT] = "own-name-kept",
     [BUG_REPLAYED_NAME_KEPT] = "replayed-name-kept",
     [BUG_ATTRIBUTES_WITH_NAME] = "attributes-with-name",
+    [BUG_LATE_LISTING_KEPT] = "late-listing-kept",
     [BUG_BUSY_NAME_KEPT] = "busy-name-kept",
     [BUG_BUSY_LOOKUP_TRUSTED] = "busy-lookup-trusted",
     [BUG_SUSPENSION_IGNORED] = "suspension-ignored",
@@ -230,12 +233,24 @@ void faulty_inflight_remove(struct inflight *inflight, uint64_t op)
 	real_inflight_remove(inflight, op);
 }
 
+/* If the file exists, renames it, and holds the answer back until the test has removed it. */
+static void faulty_hold_listing(void)
+{
+	const char *path = getenv("FAULTY_LATE_LISTING");
+	AUTO_FREE char *held = path != NULL ? memory_format("%s.held", path) : NULL;
+	if (path == NULL || rename(path, held) != 0)
+		return;
+	while (access(held, F_OK) == 0)
+		poll(NULL, 0, 1);
+}
+
 int real_fuse_reply_buf(fuse_req_t req, const char *data, size_t size) __asm__("__real_fuse_reply_buf");
 int faulty_fuse_reply_buf(fuse_req_t req, const char *data, size_t size) __asm__("__wrap_fuse_reply_buf");
 
 int faulty_fuse_reply_buf(fuse_req_t req, const char *data, size_t size)
 {
 	faulty_crash_at("before-data");
+	faulty_hold_listing();
 	return real_fuse_reply_buf(req, data, size);
 }
 

@@ -55,6 +55,7 @@ MOUNT_TESTS = \
 	tests/mount/files/test_root_key.py \
 	tests/mount/files/test_semantics.py \
 	tests/mount/files/test_tools.py \
+	tests/mount/files/test_walks.py \
 	tests/mount/health/test_cluster_findings.py \
 	tests/mount/health/test_health_command.py \
 	tests/mount/members/test_join.py \

@@ -7,6 +7,7 @@ import test_far_reads as far
 import test_many_names as names
 import test_own_changes as own
 import test_read_leases as leases
+import test_walks as walks
 import test_whole_files as whole
 from lib.cluster import FaultyCluster
 from lib.harness import Failure, expect
@@ -41,6 +42,9 @@ FAR_FAULTS = (
     ("busy-lookup-trusted", far.a_busy_file_is_never_stale, "the new target"),
     ("one-link-leased", far.a_hard_linked_file_is_read_without_the_leader, "the other name"),
 )
+WALK_FAULTS = (
+    ("late-listing-kept", walks.a_late_listing_shows_nothing_stale, "the new size"),
+)
 CRASH_FAULTS = (
     ("dead-helper-obeyed", survival.the_old_helper_deletes_nothing, "the newer file"),
     ("resent-change-executed", survival.an_interrupted_change_is_made_once_and_reported, "the outcome"),
@@ -64,6 +68,8 @@ def _group(bug, case, words):
     is_found.__name__ = f"{bug.replace('-', '_')}_is_found"
     if (bug, case, words) in FAR_FAULTS:
         return Group(far.FarCluster(bug), is_found)
+    if (bug, case, words) in WALK_FAULTS:
+        return Group(walks.WalkedCluster(bug), is_found)
     if (bug, case, words) in CRASH_FAULTS:
         return Group(survival.CrashingCluster(bug), is_found)
     if case is names.a_full_table_makes_room_and_shows_no_removed_name:
@@ -72,4 +78,4 @@ def _group(bug, case, words):
 
 
 if __name__ == "__main__":
-    run_groups(*(_group(*fault) for fault in FAULTS + FAR_FAULTS + CRASH_FAULTS))
+    run_groups(*(_group(*fault) for fault in FAULTS + FAR_FAULTS + WALK_FAULTS + CRASH_FAULTS))
