@@ -188,8 +188,8 @@ def a_late_listing_shows_nothing_stale(cluster):
 
 
 def a_late_listing_of_an_evicted_inode_shows_nothing_stale(cluster):
-    """An open drops the attributes, but the kernel forgets that when it evicts the inode, which it does at the close
-    because the name is not cached. Linux 6.1 then takes the listing's attributes, unlike recent kernels."""
+    """An open drops the attributes, but the kernel forgets that when it evicts the inode, which a remount makes it
+    do. Linux 6.1 then takes the listing's attributes, unlike recent kernels."""
     node = cluster[2]
     _import(cluster, "evicted", 3)
     with _without_steps(cluster, "evicted"):
@@ -197,6 +197,7 @@ def a_late_listing_of_an_evicted_inode_shows_nothing_stale(cluster):
             with _late_listing(node, directory):
                 os.close(os.open(node / directory / "f0", os.O_RDONLY))
                 until(lambda: _requests(node, lambda: None) == 0, SECONDS, "the kernel has released the file")
+                sh(f"mount -i -o remount '{node.mount}'")
             save(cluster[1] / directory / "f0", "longer")
             expect(os.stat(node / directory / "f0").st_size == len("longer"), "stat shows the new size")
 
