@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/cursor.h"
+#include "base/pack.h"
 #include "base/proto.h"
 
 static void frame_store_u32(uint8_t *to, uint32_t value)
@@ -22,8 +23,7 @@ enum err frame_pack(const Peer__Envelope *envelope, struct buffer *buffer)
 	enum err err = buffer_extend(buffer, FRAME_HEADER_BYTES + size, &room);
 	if (err != ERR_OK)
 		return err;
-	size_t packed = peer__envelope__pack(envelope, room + FRAME_HEADER_BYTES);
-	check(packed == size);
+	pack_message(&envelope->base, size, room + FRAME_HEADER_BYTES);
 	frame_store_u32(room, (uint32_t)size);
 	frame_store_u32(room + 4, crc32c(0, bytes_of(room + FRAME_HEADER_BYTES, size)));
 	return ERR_OK;

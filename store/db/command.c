@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/cursor.h"
 #include "base/limits.h"
+#include "base/pack.h"
 #include "base/proto.h"
 #include "store/db/command.pb-c.h"
 
@@ -111,7 +112,7 @@ static enum err txn_pack_bytes(const struct kv_txn *txn, unsigned depth, struct 
 		return err;
 	size_t size = store__txn__get_packed_size(message);
 	uint8_t *data = arena_take(arena, size);
-	store__txn__pack(message, data);
+	pack_message(&message->base, size, data);
 	*ret_data = (ProtobufCBinaryData){.len = size, .data = data};
 	return ERR_OK;
 }
@@ -416,9 +417,10 @@ enum err kv_command_encode(const struct kv_command *command, struct buffer *buff
 	if (err != ERR_OK)
 		return err;
 	uint8_t *room = NULL;
-	err = buffer_extend(buffer, store__command__get_packed_size(&message), &room);
+	size_t size = store__command__get_packed_size(&message);
+	err = buffer_extend(buffer, size, &room);
 	if (err == ERR_OK)
-		store__command__pack(&message, room);
+		pack_message(&message.base, size, room);
 	return err;
 }
 
