@@ -297,7 +297,7 @@ enum err api_open(const struct api_options *options, struct replica *replica, st
 	    .replica = replica,
 	    .reactor = reactor,
 	    .events = events_new(reactor, replica),
-	    .aside = aside_new(reactor, ASIDE_THREADS_MAX),
+	    .aside = aside_new_lingering(reactor, ASIDE_THREADS_MAX),
 	    .clients = clients_new(reactor),
 	    .range_counts = range_counts_new(),
 	    .rpc_counts = rpc_counts_new(),

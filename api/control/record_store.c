@@ -71,34 +71,39 @@ static Etcfs__Control__RecordedKind record_kind_of(uint32_t mode, struct bytes c
 	return is_hashed ? RECORDED_KIND(hashed) : RECORDED_KIND(withheld);
 }
 
-/* The file as its recorder has sent it, in `arena`. Its kind is "gone" if it does not exist. */
-static enum err record_read_file(const struct machine_record *record, struct bytes key, struct arena *arena,
-                                 Etcfs__Control__RecordedFile *ret_file)
+/* The file as its recorder has sent it. It points into `stored`. */
+static enum err record_file_of(const struct machine_record *record, const struct kv_record *stored,
+                               Etcfs__Control__RecordedFile *ret_file)
 {
-	struct kv_record stored;
 	struct attr attr;
-	struct bytes real, name = bytes_from(key, record->directory.size);
+	struct bytes real, name = bytes_from(stored->key, record->directory.size);
 	etcfs__control__recorded_file__init(ret_file);
 	ret_file->name = proto_data(name);
-	enum err err = kv_get(record->view, key, arena, &stored);
-	if (err != ERR_OK)
-		return err == ERR_NOT_FOUND ? ERR_OK : err;
-	TRY(tree_attr(&stored, &attr));
+	TRY(tree_attr(stored, &attr));
 	size_t climb_bytes = S_ISLNK(attr.mode) ? recorded_depth(name) * strlen(RECORD_UP) : 0;
-	ret_file->kind = record_kind_of(attr.mode, stored.value);
-	ret_file->content = proto_data(bytes_from(stored.value, MIN(climb_bytes, stored.value.size)));
-	ret_file->revision = stored.mod_revision;
+	ret_file->kind = record_kind_of(attr.mode, stored->value);
+	ret_file->content = proto_data(bytes_from(stored->value, MIN(climb_bytes, stored->value.size)));
+	ret_file->revision = stored->mod_revision;
 	if (xattr_find(attr.xattrs, BYTES_LITERAL(RECORDED_XATTR), &real) == ERR_OK)
 		ret_file->real = proto_data(real);
 	return ERR_OK;
 }
 
-static enum err record_list_file(const struct machine_record *record, struct bytes key,
+/* The same for a key, in `arena`. The kind is "gone" if the file does not exist. */
+static enum err record_read_file(const struct machine_record *record, struct bytes key, struct arena *arena,
                                  Etcfs__Control__RecordedFile *ret_file)
 {
-	AUTO_ARENA struct arena scratch = {0};
-	TRY(record_read_file(record, key, &scratch, ret_file));
-	ret_file->real = proto_data(arena_dup(record->arena, proto_bytes(ret_file->real)));
+	struct kv_record stored;
+	etcfs__control__recorded_file__init(ret_file);
+	ret_file->name = proto_data(bytes_from(key, record->directory.size));
+	enum err err = kv_get(record->view, key, arena, &stored);
+	return err == ERR_OK ? record_file_of(record, &stored, ret_file) : err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static enum err record_list_file(const struct machine_record *record, const struct kv_record *stored,
+                                 Etcfs__Control__RecordedFile *ret_file)
+{
+	TRY(record_file_of(record, stored, ret_file));
 	ret_file->digest = proto_data(control_digest(proto_bytes(ret_file->content), record->arena));
 	ret_file->size = (uint32_t)ret_file->content.len;
 	ret_file->content = (ProtobufCBinaryData){0};
@@ -113,14 +118,15 @@ enum err machine_record_list(const struct machine_record *record, struct bytes b
 	const struct tree_range range = {.path = scope_trim(bytes_joined(record->directory, below, arena)),
 	                                 .after = bytes_joined(record->directory, after, arena),
 	                                 .revision = kv_view_revision(record->view),
-	                                 .max = RECORD_PAGE_FILES};
+	                                 .max = RECORD_PAGE_FILES,
+	                                 .with_values = true};
 	TRY(tree_read(record->view, &range, arena, &found));
 	response->machine = arena_dup_string(arena, record->machine);
 	response->revision = record->revision;
 	response->files = arena_zero(arena, found.count + 1, sizeof(void *));
 	for (size_t bytes = 0; response->n_files < found.count && bytes < RECORD_PAGE_BYTES; response->n_files++) {
 		Etcfs__Control__RecordedFile *file = arena_take(arena, sizeof *file);
-		TRY(record_list_file(record, found.records[response->n_files].key, file));
+		TRY(record_list_file(record, &found.records[response->n_files], file));
 		response->files[response->n_files] = file;
 		bytes += protobuf_c_message_get_packed_size(&file->base);
 	}

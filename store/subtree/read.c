@@ -56,11 +56,12 @@ static enum err tree_read_itself(struct kv_view *view, const struct tree_range *
 	struct kv_record record;
 	if (range->path.size == 0 || bytes_compare(range->after, range->path) >= 0)
 		return ERR_OK;
-	enum err err = kv_look_at(view, range->path, range->revision, arena, &record);
+	enum err err =
+	    (range->with_values ? kv_get_at : kv_look_at)(view, range->path, range->revision, arena, &record);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
 	records->records = arena_more(arena, records->records, records->count, sizeof record);
-	record.value = BYTES_NONE;
+	record.value = range->with_values ? record.value : BYTES_NONE;
 	records->records[records->count++] = record;
 	return ERR_OK;
 }
@@ -88,7 +89,7 @@ static enum err tree_read_within(struct kv_view *view, const struct tree_range *
                                  struct arena *arena, struct tree_records *records)
 {
 	struct kv_range_request request = {
-	    .range = bounds, .revision = range->revision, .keys_only = true, .known_count = 1};
+	    .range = bounds, .revision = range->revision, .keys_only = !range->with_values, .known_count = 1};
 	if (bytes_compare(range->after, request.range.start) >= 0)
 		request.range.start = tree_with(range->after, '\0', arena);
 	if (range->until.size != 0 && bytes_compare(range->until, request.range.end) < 0)

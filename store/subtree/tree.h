@@ -36,14 +36,15 @@ enum {
  * ERR_COMPACTED (also for a time before the history begins), ERR_CORRUPT, ERR_IO. */
 enum err tree_when(struct kv_view *view, const char *text, int64_t now_ns, int64_t *ret_revision);
 
-/* Reads the records at and below a path at a revision, ordered by key, without values: those after `after` (empty: from
- * the first), at most `max`. With max = TREE_KEYS_MAX + 1, the caller sees whether there are too many. The root does
- * not include the records of machines (base/recorded.h). */
+/* Reads the records at and below a path at a revision, ordered by key: those after `after` (empty: from the first), at
+ * most `max`. With max = TREE_KEYS_MAX + 1, the caller sees whether there are too many. The root does not include the
+ * records of machines (base/recorded.h). */
 struct tree_range {
 	struct bytes path, after;
 	struct bytes until; /* the last key; empty: no end */
 	int64_t revision;
 	size_t max;
+	bool with_values; /* Only for a path whose size has a limit, because all values stay in the arena. */
 	/* Called now and then; true ends the reading with ERR_CANCELED. May be NULL. */
 	bool (*give_up)(void *argument);
 	void *argument;
