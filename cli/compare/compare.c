@@ -12,6 +12,7 @@
 #include "cli/diff/difference.h"
 #include "client/local/synced.h"
 #include "client/node/client.h"
+#include "client/node/kept.h"
 
 struct selection {
 	const char **patterns; /* Without any, all machines are chosen. */
@@ -216,6 +217,7 @@ static const char *compare_find_doubt(const Compare__Comparison *result)
 static enum cli_exit command_compare(const struct invocation *invocation, struct arena *arena)
 {
 	Compare__Comparison result = COMPARE__COMPARISON__INIT;
+	kept_include_local();
 	if (compare_run(invocation, arena, &result) != EXIT_OK)
 		return difference_trouble();
 	const char *doubt = compare_find_doubt(&result);

@@ -14,7 +14,6 @@
 #include "cli/compare/fleet.h"
 #include "cli/diff/batch.h"
 #include "cli/diff/difference.h"
-#include "client/node/kept.h"
 #include "client/terminal/table.h"
 
 constexpr size_t SHOW_ROWS_MAX = 8;     /* If a file has more machines to list, each row stands for a version. */
@@ -332,7 +331,6 @@ enum cli_exit comparison_show(const struct invocation *invocation, const Compare
 		    difference->on_every_machine && !show_is_named(&show, difference) ? &everywhere : &listed;
 		entry->differences[entry->count++] = difference;
 	}
-	kept_include_local();
 	TRY_EXIT(batch_finish(show_entries(&show, listed)));
 	show_entry_names(&show, "different on every machine: ", everywhere);
 	show_summary(&show);
