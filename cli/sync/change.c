@@ -61,9 +61,10 @@ static enum cli_exit pause_write(const struct session *session, const struct syn
 	for (size_t at = 0; at < parts_count(synced) && !session->invocation->json; at++) {
 		const char *path = parts_path(synced, at).path;
 		if (synced->is_paused)
-			printf("paused   %s, until you run: etcfs sync resume %s\n", path, path);
+			printf("%-*s %s, until you run: etcfs sync resume %s\n", SHOW_COLUMN_WIDTH, "paused", path,
+			       path);
 		else
-			printf("resumed  %s\n", path);
+			printf("%-*s %s\n", SHOW_COLUMN_WIDTH, "resumed", path);
 	}
 	return EXIT_OK;
 }

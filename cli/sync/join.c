@@ -37,8 +37,9 @@ static void join_say_apart(const struct synced *left, const struct synced *right
 void join_say_joined(const struct session *session, const struct synced *joined)
 {
 	if (!session->invocation->json)
-		printf("%-*s %s, to be checked, installed and reloaded together\n", session->is_adding ? 8 : 9,
-		       session->invocation->dry_run ? "to join" : "joined", parts_describe(joined, session->arena));
+		printf("%-*s %s, to be checked, installed and reloaded together\n",
+		       session->is_adding ? SHOW_COLUMN_WIDTH : 9, session->invocation->dry_run ? "to join" : "joined",
+		       parts_describe(joined, session->arena));
 }
 
 /* An entry is named after its directory, so a directory can have only one entry with parts. */

@@ -13,7 +13,6 @@
 #include "sync/service/serve.h"
 
 enum { SHOW_FILES_MAX = 20 /* of one path; --json has all */ };
-enum { SHOW_COLUMN_WIDTH = sizeof "to publish" - 1 /* the longest word before a path */ };
 
 void show_steps(const struct round *round)
 {

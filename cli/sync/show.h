@@ -4,6 +4,8 @@
 
 #include "cli/sync/session.h"
 
+enum { SHOW_COLUMN_WIDTH = sizeof "to publish" - 1 /* the longest word before a path */ };
+
 /* Prints the steps that were made, or those of a dry run, and where old files were kept. Nothing with --json. */
 void show_steps(const struct round *round);
 

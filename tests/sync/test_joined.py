@@ -95,7 +95,7 @@ def the_common_directory_is_not_synced(site):
 def a_later_sibling_joins_and_leaves_again(site):
     with site.syncing(1, FILES, f"{RELOAD} --except '/b'", path=CONF) as (a,):
         expect("to join" in a.sync(f"add --dry-run {MAIN} {RELOAD}") and _entries(a) == ["etc:app:conf"], "a dry run")
-        expect(f"joined   {CONF} and {MAIN}" in a.sync(f"add {MAIN} {RELOAD} {CHECK}"), "it says so")
+        expect(f"joined     {CONF} and {MAIN}" in a.sync(f"add {MAIN} {RELOAD} {CHECK}"), "it says so")
         expect("joined" not in a.sync("add /etc/app/own"), "a sibling without these commands stays by itself")
         lines = a.sync("list").splitlines()
         expect(lines[0] == f"{CONF} --except /b {CHECK} {RELOAD}  # joined with main", lines)
