@@ -49,6 +49,60 @@ static enum cli_exit endpoint_files(const struct invocation *invocation, struct 
 	return EXIT_OK;
 }
 
+/* A command can make thousands of requests, and loading the certificates takes many times longer than one of them. So
+ * the last remote is used again while its files are unchanged. Connections may still borrow from an earlier one, so
+ * their arenas are never freed. */
+static struct {
+	struct arena arenas;
+	struct remote remote;
+} loaded;
+
+static bool texts_equal(const char *left, const char *right)
+{
+	return strcmp(left ?: "", right ?: "") == 0;
+}
+
+static bool endpoint_is_loaded(const char *endpoint, const struct remote_files *files)
+{
+	const struct remote *last = &loaded.remote;
+	return texts_equal(last->endpoint, endpoint) && texts_equal(last->files.ca, files->ca) &&
+	       texts_equal(last->files.cert, files->cert) && texts_equal(last->files.key, files->key) &&
+	       texts_equal(last->files.crl, files->crl) &&
+	       (last->context == NULL || tls_context_is_current(last->context));
+}
+
+static const char *endpoint_keep_text(const char *text, struct arena *arena)
+{
+	return text != NULL ? arena_dup_string(arena, bytes_of_string(text)) : NULL;
+}
+
+static enum cli_exit endpoint_load(const struct invocation *invocation, const char *endpoint, struct remote_files files)
+{
+	struct arena arena = {0};
+	struct problem problem;
+	struct remote remote;
+	const char **texts[] = {&endpoint, &files.ca, &files.cert, &files.key, &files.crl};
+	for (size_t at = 0; at < sizeof texts / sizeof *texts; at++)
+		*texts[at] = endpoint_keep_text(*texts[at], &arena);
+	if (remote_open(endpoint, &files, &arena, &remote, &problem) != ERR_OK) {
+		arena_fini(&arena);
+		return command_fail_to(invocation->problem, EXIT_USAGE, "%s", problem.text);
+	}
+	*(struct arena *)arena_take(&loaded.arenas, sizeof arena) = arena;
+	remote_close(&loaded.remote);
+	loaded.remote = remote;
+	return EXIT_OK;
+}
+
+static void endpoint_warn_once(const struct invocation *invocation, const char *endpoint)
+{
+	static bool has_warned;
+	if (has_warned || invocation->problem != NULL)
+		return;
+	has_warned = true;
+	command_fail(EXIT_OK, "warning: others on the network can read and modify traffic to %s; use https", endpoint);
+}
+
 enum cli_exit endpoint_open(const struct invocation *invocation, const char *endpoint, struct arena *arena,
                             struct remote *ret_remote)
 {
@@ -65,14 +119,15 @@ enum cli_exit endpoint_open(const struct invocation *invocation, const char *end
 		    "%s is not a valid endpoint; use https://HOST:PORT, http://HOST:PORT or unix:///DIR/control.sock",
 		    endpoint);
 	if (!url.tls && !url_is_loopback(&url))
-		command_fail_to(invocation->problem, EXIT_OK,
-		                "warning: others on the network can read and modify traffic to %s; use https",
-		                endpoint);
+		endpoint_warn_once(invocation, endpoint);
 	enum cli_exit status = url.tls ? endpoint_files(invocation, arena, &files) : EXIT_OK;
+	if (status == EXIT_OK && !endpoint_is_loaded(endpoint, &files))
+		status = endpoint_load(invocation, endpoint, files);
 	if (status != EXIT_OK)
 		return status;
-	if (remote_open(endpoint, &files, arena, ret_remote, &problem) != ERR_OK)
-		return command_fail_to(invocation->problem, EXIT_USAGE, "%s", problem.text);
+	*ret_remote = loaded.remote;
+	if (ret_remote->context != NULL)
+		tls_context_ref(ret_remote->context);
 	return EXIT_OK;
 }
 

@@ -172,6 +172,14 @@ def a_renewal_keeps_the_paths(site):
     expect("revoke" in site.cert("user ci --path /web") and paths() == [("user", ["/web"])], "--path replaces them")
 
 
+def many_requests_load_the_certificate_once(site):
+    begin(site)
+    site.pipeline("mkdir many; for text in old new; do for n in $(seq 20); do echo $text >many/$n; done;"
+                  "etcfs apply --yes --to /nginx/many many; done")
+    said = site.pipeline("strace --trace=openat --output=trace etcfs log -p /nginx/many; grep -c user.key trace")
+    expect(said.count("\n+new") == 20 and said.endswith("\n1\n"), said)
+
+
 def it_cannot_use_the_reserve_for_revocations(site):
     begin(site, "echo rule >sudoers")
     for size in 50000, 500:
@@ -185,9 +193,10 @@ def it_cannot_use_the_reserve_for_revocations(site):
 CASES = (a_pipeline_deploys_and_takes_it_back, the_output_of_a_wider_check_is_hidden,
          missing_directories_above_the_path_are_plain, other_paths_are_as_for_any_certificate,
          a_wider_edit_is_undone_only_inside, links_do_not_lead_outside, files_get_no_privileges,
-         its_paths_count_while_etcd_users_are_enabled, cert_user_checks_its_paths, a_renewal_keeps_the_paths)
+         its_paths_count_while_etcd_users_are_enabled, cert_user_checks_its_paths, a_renewal_keeps_the_paths,
+         many_requests_load_the_certificate_once)
 
 if __name__ == "__main__":
     run_groups(Group(lambda: Site(2), *CASES, *path_requests.cases_of([1], 2000)),
                Group(lambda: Site(1, quota_backend_bytes=QUOTA), it_cannot_use_the_reserve_for_revocations),
-               needs=["setpriv", "unshare"])
+               needs=["setpriv", "strace", "unshare"])
