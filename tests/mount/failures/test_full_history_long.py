@@ -12,8 +12,8 @@ from lib.cluster import Cluster
 from lib.harness import expect, load, save, sh, until
 from lib.runner import Group, run_groups
 
-USER, WRITERS, WRITTEN_BYTES = 1234, 8, 5 << 30
-TINY_SAVES = int(os.environ.get("TEST_TINY_SAVES", "2000000"))  # The history holds about a million.
+USER, WRITERS, WRITTEN_BYTES = 1234, 32, 5 << 30
+TINY_SAVES, SMALL_BYTES = 2000000, 1024  # The history holds about a million tiny saves.
 WRITER = """
 import os, sys
 path, count = sys.argv[1], int(sys.argv[2])
@@ -24,7 +24,7 @@ for number in range(count):
 """
 APPEND = "with open(path, 'a') as file: file.write('line\\n')"
 SET_ATTRIBUTE = "os.setxattr(path, 'user.a', os.urandom(30000))"
-SAVE = "fd = os.open(path, os.O_WRONLY); os.write(fd, b'%08d' % number); os.close(fd)"
+SAVE = "fd = os.open(path, os.O_WRONLY); os.write(fd, os.urandom({})); os.close(fd)"
 
 
 def _flood(node, size, step, count):
@@ -65,10 +65,16 @@ def attributes(cluster):
 
 
 def tiny_saves(cluster):
-    _check(cluster, 1, SAVE, TINY_SAVES)
+    _check(cluster, 1, SAVE.format(8), TINY_SAVES)
+
+
+def small_saves(cluster):
+    _check(cluster, 1, SAVE.format(SMALL_BYTES), WRITTEN_BYTES // SMALL_BYTES)
 
 
 if __name__ == "__main__":
     # Large writes end the retention early. Tiny ones take too little room for that, so their day is shortened.
-    run_groups(Group(Cluster(1), contents), Group(Cluster(1), attributes),
-               Group(Cluster(1, auto_compaction_retention="10s"), tiny_saves), seconds=7200)
+    parts = {"1/2": [Group(Cluster(1), contents), Group(Cluster(1), attributes),
+                     Group(Cluster(1, auto_compaction_retention="10s"), tiny_saves)],
+             "2/2": [Group(Cluster(1), small_saves)]}
+    run_groups(*parts.get(os.environ.get("TEST_PART"), parts["1/2"] + parts["2/2"]), seconds=7200)
