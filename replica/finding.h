@@ -6,7 +6,7 @@
  * Their texts consist of fixed words, numbers and names of members, profiles and zones. They name no file, so
  * everybody may read them, and no member can put words of its own into them.
  *
- * To add one, add its row to finding_kinds.c and its condition to finding.c, and explain it in docs/health.md.
+ * To add one, add its row to finding_kinds.c and its condition to finding.c, and explain it in docs/etcfs.1.in.
  */
 #pragma once
 

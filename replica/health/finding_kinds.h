@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The kinds of findings, with their names and remedies. docs/health.md explains each. */
+/* The kinds of findings, with their names and remedies. etcfs(1) explains each. */
 #pragma once
 
 #include <stdbool.h>
