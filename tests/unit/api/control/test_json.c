@@ -40,7 +40,7 @@ static void sixty_four_bits_stay_exact(void **state)
 	request.before = INT64_MIN;
 	request.limit = UINT32_MAX;
 	json_is(&request, "{\"path\":\"\",\"before\":-9223372036854775808,\"limit\":4294967295,\"after\":\"\","
-	                  "\"profiles\":false,\"seeks\":false,\"details\":false,\"erasures\":false}\n");
+	                  "\"profiles\":false,\"seeks\":false,\"details\":false,\"erasures\":false,\"unwanted\":[]}\n");
 	Etcfs__Control__Change change = ETCFS__CONTROL__CHANGE__INIT;
 	change.event_count = UINT64_MAX;
 	json_is(&change,
